@@ -3,7 +3,7 @@ import { openDirect, type DirectOptions } from './direct/database.js'
 import type { DriverLoaders } from './direct/driver.js'
 import type { DatabaseHandle } from './shared/handle.js'
 
-/** Says how to reach a database. Each kind of connection is a folder beside this file and a member of this union. */
+/** Connection options. Each connection type is implemented in a sibling folder. */
 export type DatabaseOptions = DataApiOptions | DirectOptions
 
 const drivers: DriverLoaders = {

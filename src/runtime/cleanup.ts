@@ -4,7 +4,7 @@ import { cleanupPass, type CleanupTotals } from '../core/relay/cleanup-pass.js'
 import { systemClock } from '../db/shared/system-clock.js'
 import type { JobContext, JobRun } from './job.js'
 
-/** This much time is reserved for the last transaction, so that running out of time is a result and not an error. */
+/** The time reserved for the last transaction so that a run that's out of time reports `behind` instead of failing. */
 const LAST_TRANSACTION_MS = 10_000
 
 export type CleanupSettings = Pick<

@@ -14,7 +14,7 @@ export interface JobContext<Settings = unknown> {
 export interface JobRun {
   /** Identifies the run in leases and heartbeats, so it must be unique. */
   readonly id: string
-  /** The run must have returned by this deadline. */
+  /** The run must return by this deadline. */
   readonly deadline: Deadline
   /** Asks the run to start no new work, and to return as soon as its current work is done. */
   readonly stop?: AbortSignal | undefined
@@ -22,7 +22,7 @@ export interface JobRun {
 
 export type JobName = 'relay' | 'cleanup' | 'monitor' | 'migrate' | 'canary'
 
-/** Writes the one log line that says why a run failed. */
+/** Logs the reason for a failed run as a single entry. */
 export function logFailure(telemetry: Pick<Telemetry, 'log'>, job: JobName, error: OutboxError): void {
   const reason = error.message
   if (error instanceof ConfigurationError) telemetry.log('configuration-error', { setting: error.setting, reason })
@@ -32,7 +32,7 @@ export function logFailure(telemetry: Pick<Telemetry, 'log'>, job: JobName, erro
 
 const STALL_LOG_INTERVAL_MS = 10_000
 
-/** Returns a function that logs why database calls do not get through, without repeating a reason for every attempt. */
+/** Returns a function that logs why database calls are stalled. Each reason is logged once per interval. */
 export function createStallLogger(telemetry: Pick<Telemetry, 'log'>, clock: Pick<Clock, 'nowMs'>): (reason: string) => void {
   const logged = new Set<string>()
   let sinceMs = -Infinity

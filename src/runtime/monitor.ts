@@ -12,11 +12,11 @@ import type { JobContext, JobRun } from './job.js'
 
 interface MonitorSettings {
   readonly installation: string
-  /** A relay process leaves this out, because its alert rule covers every destination that the database has. */
+  /** Omitted by relay processes because their alert rule covers every destination in the database. */
   readonly deployedDestinations?: readonly string[] | null
 }
 
-/** The alarm "monitor silent" fires when this metric is missing. */
+/** The "monitor silent" alarm fires when this metric is missing. */
 const LIVENESS_METRIC: MetricName = 'UnroutedAge'
 
 /** Returns a function that measures the backlog, runs the other checks, and emits their metrics. */
@@ -32,13 +32,13 @@ export function createMonitor({
       await checkDebeziumLog({ store, backlogs, telemetry, deadline })
       await checkReplicationSlot({ store, backlogs, telemetry, deadline })
       await checkHorizon(store, telemetry, deadline)
-      // A role that was granted by hand may lack this check's privileges, which must not cost the other checks.
+      // Run this check last. A manually configured role might not have its privileges, and that must not block the other checks.
       await checkRefusedRows(store, telemetry, deadline)
       return backlogs
     })
 }
 
-/** Holds the liveness metric back until `run` has succeeded, so that a check that keeps failing raises an alarm too. */
+/** Emits the liveness metric only after `run` succeeds so that a persistently failing check also triggers an alarm. */
 async function withLivenessLast<Result>(telemetry: Telemetry, run: (telemetry: Telemetry) => Promise<Result>): Promise<Result> {
   const heldBack: number[] = []
   const result = await run({

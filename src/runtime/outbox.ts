@@ -11,7 +11,10 @@ import { readSchemaCheck } from '../store/shared/check-schema.js'
 export interface OutboxHandle {
   readonly database: DatabaseHandle
   readonly store: OutboxStore
-  /** Throws `SchemaError` if the schema is missing, incompatible, or another installation's or database's. Call it before each run. */
+  /**
+   * Throws `SchemaError` if the schema is missing, is incompatible, or belongs to another installation or database. Call this
+   * before each run.
+   */
   requireSchema(deadline: Deadline): Promise<void>
 }
 

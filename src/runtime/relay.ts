@@ -12,21 +12,21 @@ import { withoutInstrumentation } from '../telemetry/tracing/api.js'
 import type { RelayTracing } from '../telemetry/tracing/relay-tracing.js'
 import type { JobContext, JobRun } from './job.js'
 
-/** A pass reserves this much time at its end, to settle after its last request has timed out. */
+/** The time reserved at the end of a run for settling after the last request times out. */
 export const END_OF_PASS_MS = 5_000
 
-/** The relay's settings do not include how the database is reached, or how its host scales out. */
+/** The relay's settings, excluding the database connection and scale-out, which the host manages. */
 export type RelaySettings = Omit<
   SettingValues<typeof relaySettings>,
   'resourceArn' | 'secretArn' | 'database' | 'helperFunction' | 'maxHelpers'
 >
 
 export interface RelayRun extends JobRun {
-  /** If true, the pass returns as soon as nothing is due, whatever the configured profile is. */
+  /** Whether to return as soon as nothing is due, regardless of the profile. */
   readonly drain: boolean
   /** The AWS account that the relay runs in, if it is known. */
   readonly account: string | undefined
-  /** Replaces the job's store for this pass, so that the host can observe its claims. */
+  /** Replaces the job's store for this run so that the host can observe its claims. */
   readonly store?: OutboxStore
 }
 
@@ -55,7 +55,7 @@ export function createRelay(
     )
     const loopAtStart = performance.eventLoopUtilization()
     const opened = await publishers.open(telemetry, account)
-    // In this profile only a value can clear the alarm. It must fall into the same minute as a count that `open` has reported.
+    // With `on-demand`, the alarm clears only on an explicit 0. Emit it in the same minute as any count that `open` reported.
     if (settings.profile === 'on-demand') telemetry.metric('DestinationsMissing', 0)
     const totals = await relayPass({
       store,

@@ -12,12 +12,12 @@ export function createSecretsManagerClient(
   })
 }
 
-/** Bounds a read including the SDK's retries, because an invocation waits for it before it starts to work. */
+/** The total timeout for a read, including SDK retries. An invocation can't start working until the read completes. */
 const TIMEOUT_MS = 5_000
 
 const clients = new Map<string | undefined, SecretsManagerClient>()
 
-/** Returns the current text of a secret, from the region that its ARN names. */
+/** Returns a secret's current value, using the region in its ARN. */
 export async function readSecret(arn: string): Promise<string> {
   const region = /^arn:[^:]+:secretsmanager:([a-z\d-]+):/.exec(arn)?.[1]
   const client = clients.get(region) ?? createSecretsManagerClient(region === undefined ? {} : { region })

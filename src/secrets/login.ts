@@ -6,7 +6,7 @@ export interface Login {
   readonly password: string
 }
 
-/** Returns undefined for invalid text instead of throwing, because a parse error would quote the secret. */
+/** Returns undefined for invalid text instead of throwing because a parse error would quote the secret. */
 export function parseLogin(text: string): Login | undefined {
   try {
     const { username, password } = JSON.parse(text) as Partial<Record<keyof Login, unknown>>
@@ -16,14 +16,14 @@ export function parseLogin(text: string): Login | undefined {
   }
 }
 
-/** MySQL's password validation asks for each of these classes. None of the characters needs escaping in SQL, a URL or a shell. */
+/** MySQL's password validation requires all of these classes. The characters don't need escaping in SQL, URLs or shells. */
 const CLASSES = ['ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz', '0123456789', '_.']
 const ALPHABET = CLASSES.join('')
 const MIN_OF_EACH_CLASS = 2
 /** This length gives more than 230 bits of entropy. */
 const PASSWORD_CHARACTERS = 40
 
-/** Generates a password of 40 characters, with at least two capitals, small letters, digits and special characters. */
+/** Generates a 40-character password with at least two each of uppercase letters, lowercase letters, digits and symbols. */
 export function newPassword(): string {
   for (;;) {
     const characters = Array.from({ length: PASSWORD_CHARACTERS }, () => ALPHABET.charAt(randomInt(ALPHABET.length)))
@@ -32,7 +32,7 @@ export function newPassword(): string {
   }
 }
 
-/** Returns true for printable ASCII, whose SCRAM verifier can be computed without SASLprep. */
+/** Returns whether a password is printable ASCII, which lets us compute its SCRAM verifier without SASLprep. */
 export function isPlainPassword(password: string): boolean {
   return /^[\x20-\x7e]+$/.test(password)
 }

@@ -26,7 +26,7 @@ export interface RotationStep {
   readonly ClientRequestToken: string
 }
 
-/** The Data API caches a secret for up to four minutes. The other six cover the steps after a version is created. */
+/** The Data API caches a secret for up to four minutes. The other six allow for the rotation steps after `createSecret`. */
 const MINUTES_BETWEEN = 10
 
 export interface Rotation {
@@ -34,7 +34,7 @@ export interface Rotation {
   readonly clock: Pick<Clock, 'epochMs'>
   readonly secrets: UserSecrets
   readonly strategy: 'alternating-users' | 'single-user'
-  /** Returns the name that the next user gets: the proposed one, unless its password must not change. */
+  /** Returns the next username. This is the proposed name unless that user's password must not be changed. */
   readonly nameOfNext: (proposed: Pick<DatabaseUser, 'role' | 'name'>) => Promise<string>
   /** Creates the user or sets its password. */
   readonly make: (user: DatabaseUser) => Promise<void>
@@ -80,26 +80,26 @@ export async function rotate(
       const update = new UpdateSecretVersionStageCommand({ SecretId, VersionStage: 'AWSCURRENT', ...move })
       await client.send(update).catch((cause: unknown) => unwritable(role, SecretId, cause))
     }
-    // A migration since the second step has given the user the password that was current until now.
+    // Set the password again because a migration that ran after `setSecret` would have restored the old one.
     if (rotation.strategy === 'single-user') await rotation.make(userOf(role, login))
   }
   return { role, user: login.username }
 }
 
-/** The user that a secret names once `applySecrets` has run, and why that changed, if it did. */
+/** The user in a secret after `applySecrets`, and the reason for any change. */
 export interface AppliedSecret extends Pick<DatabaseUser, 'role' | 'name'> {
   readonly change?: 'replaceTakenUser' | 'replaceRefusedPassword'
 }
 
 /**
- * Makes the user of each secret, under its name in `renamed` if it has one there.
+ * Creates or updates the database user for each secret, using the name in `renamed` if there is one.
  *
- * A password that the database's policy refuses is replaced. The passwords that CloudFormation generates have no special
- * character, and a template that asked for one would regenerate every existing secret.
+ * Passwords rejected by the database's policy are replaced. CloudFormation generates them without special characters, and
+ * changing that in the template would regenerate every existing secret.
  *
- * A user is created before its secret changes, so a secret that worked before never names a user that does not exist.
+ * Each user is created before its secret is updated, so a working secret never refers to a nonexistent user.
  *
- * @throws PasswordRefusedError if the new password is refused too. The secret is then unchanged.
+ * @throws PasswordRefusedError if the new password is also rejected. The secret is left unchanged.
  */
 export async function applySecrets(
   { client, secrets, strategy, make }: Pick<Rotation, 'client' | 'secrets' | 'strategy' | 'make'>,

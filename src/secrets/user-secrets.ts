@@ -23,7 +23,7 @@ export async function readUsers(client: SecretsManagerClient, secrets: UserSecre
   return Promise.all(wanted.map(async ([role, arn]) => userOf(role, (await readLogin(client, role, arn)).login)))
 }
 
-/** A version cannot change, so of two migrations that fill a secret at once, only one stores its password under this id. */
+/** Secret versions are immutable, so a fixed ID ensures that only one of two concurrent migrations stores its password. */
 const FIRST_VERSION_ID = '00000000-0000-4000-8000-000000000001'
 
 /**
@@ -48,8 +48,8 @@ export async function fillEmptySecrets<Role extends string>(
 }
 
 /**
- * Puts the previous login back into each secret that CloudFormation has regenerated for a new name of the installation, and that
- * still names that name's user.
+ * Restores the previous credentials in each secret that CloudFormation regenerated after the installation was renamed. Skips
+ * secrets that don't contain the user for `newName`.
  *
  * @throws OutboxError `SecretUnreadable` or `SecretUnwritable`
  */
@@ -109,7 +109,7 @@ function readVersion(
   })
 }
 
-/** Swallows the error of a read whose secret has no such version, and throws any other. */
+/** Returns undefined if the secret version doesn't exist. Rethrows other errors. */
 export function undefinedIfMissing(error: unknown): undefined {
   if (error instanceof OutboxError && (error.cause as Error | undefined)?.name === 'ResourceNotFoundException') return undefined
   throw error

@@ -8,17 +8,17 @@ import { explainMissingPackage } from '../../core/model/optional-package.js'
 const TIMEOUT_MS = 500
 /** The first call also loads credentials and connects, which is slow in a function with little memory and therefore little CPU. */
 const FIRST_TIMEOUT_MS = 2_000
-/** In `on-demand` a lost ring may cost a day, so there is time for a new connection and for a retry. */
+/** With `on-demand`, a lost invocation can delay events by a day, so allow time to reconnect and retry. */
 const ON_DEMAND_LIMIT_MS = 3_000
 
 const VARIABLE = 'OUTBOX_RING_AFTER_COMMIT'
 
 type LambdaSdk = Pick<typeof Lambda, 'InvokeCommand' | 'LambdaClient'>
 
-/** Invokes the relay, and returns the reason if that has failed. It never rejects. */
+/** Invokes the relay. Resolves to the reason on failure or null on success, and never rejects. */
 export type Ring = (functionName: string | undefined, timeoutMs: number) => Promise<string | null>
 
-/** Loads the optional package. Bundlers accept that it is missing only because the import stands in a `try` block. */
+/** Loads the optional package. Keep the import in a `try` block so that bundlers allow the package to be missing. */
 export async function loadLambdaSdk(): Promise<LambdaSdk> {
   try {
     const { InvokeCommand, LambdaClient } = await import('@aws-sdk/client-lambda')
@@ -42,14 +42,14 @@ export function createRing(loading: Promise<LambdaSdk>, region?: string, maxAtte
       return client.send(new InvokeCommand({ FunctionName, InvocationType: 'Event', Payload }), { abortSignal })
     }
   })
-  // Each ring reports this error.
+  // Each call reports this error, so it's safe to ignore here.
   connecting.catch(() => undefined)
 
   return async (functionName, timeoutMs) => {
     if (!functionName) return 'OUTBOX_RELAY_FUNCTION is not set'
     const giveUp = new AbortController()
     let timer: NodeJS.Timeout | undefined
-    // The SDK honours the signal only once it has credentials and a connection.
+    // The SDK ignores the abort signal until it has credentials and a connection.
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
         reject(new Error(`Lambda did not answer within ${timeoutMs} ms`))
@@ -68,13 +68,13 @@ export function createRing(loading: Promise<LambdaSdk>, region?: string, maxAtte
   }
 }
 
-/** Returns the ring of a service: its calls are coalesced and brief, and a failure becomes a process warning. */
+/** Returns the function that a service uses to invoke the relay. Calls are coalesced, and failures become process warnings. */
 export function serviceRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
   doorbellState().exists = true
   return process.env[VARIABLE] === 'on' ? onDemandRing(functionName, loading) : briefRing(functionName, loading)
 }
 
-/** Nothing makes up for a lost ring soon, so each one is reported. */
+/** Reports every failure because the next scheduled invocation might be a day away. */
 function onDemandRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
   const ring = repeatingIfSilent(createRing(loading, undefined, 2))
   let inFlight: Promise<void> | undefined
@@ -86,7 +86,7 @@ function onDemandRing(functionName: string | undefined, loading: Promise<LambdaS
     })
     return (inFlight = call)
   }
-  // Rings share the next call as in `sharedCall`, but a call that hangs must not use up their time.
+  // Coalesce calls like `sharedCall`, but don't let a hanging request use up the next callers' timeout.
   const startNext = async (): Promise<void> => {
     await Promise.race([inFlight, new Promise((resolve) => setTimeout(resolve, TIMEOUT_MS))])
     next = undefined
@@ -95,7 +95,7 @@ function onDemandRing(functionName: string | undefined, loading: Promise<LambdaS
   return () => next ?? (inFlight === undefined ? start(ON_DEMAND_LIMIT_MS) : (next = startNext()))
 }
 
-/** The SDK retries only a request that has failed. One that hangs gets a second beside it, because it may still succeed. */
+/** Sends a second request if the first hangs because the SDK only retries failures. The first request can still succeed. */
 function repeatingIfSilent(ring: Ring): Ring {
   return async (functionName, timeoutMs) => {
     const first = ring(functionName, timeoutMs)
@@ -129,8 +129,8 @@ function warnOfFailure(reason: string): void {
 }
 
 /**
- * Returns the ring that follows a commit, or undefined unless `OUTBOX_RING_AFTER_COMMIT` asks for it. The package begins to load
- * at once, so that the first commit does not wait for that.
+ * Returns the function to call after a commit, or undefined unless `OUTBOX_RING_AFTER_COMMIT` is `on`. The SDK starts loading
+ * immediately so that it doesn't delay the first commit.
  */
 export function ringAfterCommit(): (() => Promise<void>) | undefined {
   const value = process.env[VARIABLE] ?? ''

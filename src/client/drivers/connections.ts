@@ -1,20 +1,20 @@
 import type { askServer } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
 
-/** The members by which the pools and connections of `pg` and `mysql2` are recognised. */
+/** The members that identify `pg` and `mysql2` pools and connections. */
 interface PoolOrConnection {
   readonly totalCount?: unknown
   readonly getConnection?: unknown
   readonly end?: unknown
-  /** Older versions of pg lack this method. */
+  /** Not available in older versions of pg. */
   getTransactionStatus?(): string | null
   readonly beginTransaction?: unknown
   readonly connection?: { readonly handlePacket?: unknown }
 }
 
 /**
- * Throws for a pool of `pg` or `mysql2`, and for one of their connections outside a transaction. Anything else passes.
- * `isInTransaction` finds out the status of a connection of `mysql2`.
+ * Throws if `client` is a `pg` or `mysql2` pool, or a connection without an open transaction. Other clients are accepted.
+ * `isInTransaction` is used only for `mysql2` connections.
  */
 export async function refuseIdleConnection(client: unknown, instead: string, isInTransaction: typeof askServer): Promise<void> {
   const known = (client ?? {}) as PoolOrConnection

@@ -36,7 +36,7 @@ export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiD
 export function createDataApiDatabase(options: DataApiDatabaseOptions | WithoutTarget = {}): DataApiDatabase {
   const connect = (target: DataApiDatabaseOptions): DataApiDatabase =>
     create(target, { explainFailure: addMissingGrant, ring: ringAfterCommit() })
-  // Options and variables are never mixed, so that an option which is undefined by mistake cannot select another user.
+  // Never mix options with environment variables. Otherwise, an accidentally undefined option could select a different user.
   if (Object.keys(variables).some((key) => key in options)) return connect(options as DataApiDatabaseOptions)
   let opened: DataApiDatabase | undefined
   const open = (): DataApiDatabase =>

@@ -27,7 +27,10 @@ export type { EraseOptions } from '../erasure/erase-events.js'
 /** The Data API limits a request to 4 MiB. This leaves room for the ARNs and the SQL. */
 const maxParametersBytes = 4 * 1_024 * 1_024 - 16_384
 
-/** After a deadlock of another client on MySQL, an event of a consumer would commit by itself unless it required its record. */
+/**
+ * The inbox record that must still exist when a consumer writes an event. Without this check, the event would autocommit on MySQL
+ * after another client caused a deadlock in the same transaction.
+ */
 const records = processWide('data-api-records', () => new WeakMap<DataApiTransaction, SqlStatement>())
 
 const driver: Driver<DataApiTransaction> = {

@@ -1,4 +1,4 @@
-// What a service or a consumer imports beside createOutbox and createInbox, whatever its driver.
+// Exports shared by all driver entry points.
 export { ConfigurationError, InvalidEventError, OutboxError } from '../../core/model/errors.js'
 export type { DefinedEventHandler, EventHandler, ReceivedEvent } from '../../core/model/received-event.js'
 export { eventHandler } from '../inbox/event-handler.js'

@@ -7,12 +7,12 @@ const DEADLOCK = 1213
 /** Aurora's transaction timeout is handled as a deadlock because it also rolls back the transaction and keeps the connection. */
 const TRANSACTION_TIMEOUT = 63952
 
-/** These members of mysql2's inner connection are not documented, and older versions lack `serverStatus`. */
+/** Undocumented members of mysql2's inner connection. Older versions don't have `serverStatus`. */
 interface InnerConnection {
   readonly serverStatus?: number
   /** The command that is running, if any. */
   readonly _command: unknown
-  /** The commands that wait for it. */
+  /** The queued commands. */
   readonly _commands?: { peekBack(): unknown; pop(): unknown; unshift(command: unknown): unknown }
   handlePacket(packet?: Packet): void
   query(sql: string, done: () => void): unknown
@@ -25,21 +25,21 @@ interface Packet {
 }
 
 interface ErrorCount {
-  /** The errors that the server has sent. */
+  /** The number of errors received from the server. */
   sent: number
   /** The value of `sent` when the server was last asked for its status. */
   checked?: number
-  /** Runs before the statement's caller learns of a deadlock. */
+  /** Called on a deadlock, before the statement's caller receives the error. */
   onDeadlock?: (() => void) | undefined
 }
 
 const errorCounts = new WeakMap<InnerConnection, ErrorCount>()
 
 /**
- * Tells whether the next statement would run in a transaction.
+ * Returns whether the next statement would run in a transaction.
  *
- * Asking the server costs a round trip, so this uses the status of the previous response where it can. An error carries no status,
- * and a deadlock ends the transaction, so the server is asked again after any error.
+ * To save a round trip, this uses the status from the previous response when possible. It queries the server again after any
+ * error because errors don't include a status and a deadlock rolls back the transaction.
  */
 export async function isInTransaction(tx: Connection): Promise<boolean> {
   const inner = innerConnectionOf(tx)
@@ -53,7 +53,7 @@ export async function isInTransaction(tx: Connection): Promise<boolean> {
   return answer
 }
 
-/** Tells whether the previous response came from within a transaction. It is false if this version of mysql2 does not say. */
+/** Returns whether the previous response reported an open transaction, or false if mysql2 doesn't expose the status. */
 export const wasInTransaction = (tx: Connection): boolean => ((innerConnectionOf(tx)?.serverStatus ?? 0) & IN_TRANSACTION) !== 0
 
 const isOpen = (serverStatus: number): boolean => (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT
@@ -65,9 +65,9 @@ export async function askServer(tx: Connection): Promise<boolean> {
 }
 
 /**
- * A deadlock rolls the transaction back, and each later statement of a handler would then commit by itself. Until the returned
- * function is called, they run in a new transaction instead, which the inbox rolls back because it lacks the event's record.
- * This does nothing unless `connection` is one of mysql2.
+ * Prevents a handler's statements from autocommitting after a deadlock rolls back its transaction. Until you call the returned
+ * function, they run in a new transaction, which the inbox rolls back because the event's record is missing. Has no effect unless
+ * `connection` is a mysql2 connection.
  */
 export function containDeadlocks(connection: object): () => void {
   const inner = innerConnectionOf(connection) ?? innerConnectionOf({ connection })
@@ -75,20 +75,20 @@ export function containDeadlocks(connection: object): () => void {
   const errors = errorCounts.get(inner) ?? countErrors(inner)
   errors.onDeadlock = () => {
     const command = inner.query('ROLLBACK AND CHAIN', () => undefined)
-    // It must come before the statements that are already waiting, as under `Promise.all`.
+    // Move the rollback ahead of any queued statements, for example from `Promise.all`.
     const waiting = inner._commands
     if (waiting !== undefined && waiting.peekBack() === command) waiting.unshift(waiting.pop())
   }
   return () => (errors.onDeadlock = undefined)
 }
 
-/** Returns undefined if this version of mysql2 lacks one of the required members. */
+/** Returns undefined if this version of mysql2 doesn't have the required members. */
 function innerConnectionOf(tx: object): InnerConnection | undefined {
   const { connection } = tx as { readonly connection?: Partial<InnerConnection> }
   return typeof connection?.handlePacket === 'function' && '_command' in connection ? (connection as InnerConnection) : undefined
 }
 
-/** mysql2 passes an error only to the statement's caller, so this looks at the packets on their way. It changes none. */
+/** Observes incoming packets without modifying them because mysql2 reports errors only to the statement's caller. */
 function countErrors(inner: InnerConnection): ErrorCount {
   const errors: ErrorCount = { sent: 0 }
   const handlePacket = inner.handlePacket.bind(inner)
@@ -101,7 +101,7 @@ function countErrors(inner: InnerConnection): ErrorCount {
   return errors
 }
 
-/** An error's number follows the byte that marks its packet. mysql2's own method would consume the packet. */
+/** Reads the error number directly after the packet's marker byte because mysql2's own method would consume the packet. */
 const isDeadlock = (packet: Packet | undefined): boolean =>
   packet?.isError?.() === true &&
   packet.offset !== undefined &&

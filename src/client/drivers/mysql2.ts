@@ -71,7 +71,7 @@ async function inTransaction<Value>(pool: Pool, work: (connection: Connection) =
     connection.release()
     return value
   } catch (error) {
-    // The server rolls back for a connection that is closed. `own-connection.ts` has the reasons.
+    // Closing the connection makes the server roll back. See `own-connection.ts` for why we close it.
     if (!isNested) closeConnection(connection)
     else if ((await rollBackNested(connection, () => connection.rollback())) === 'keep') connection.release()
     throw error

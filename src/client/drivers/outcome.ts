@@ -1,8 +1,8 @@
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
 
 /**
- * Runs `work` in the transaction that `begin` opens, and returns the outcome of `work` itself. Libraries replace it: Drizzle and
- * Kysely with the error of a failed rollback, Knex with success after `trx.rollback()`, and postgres.js unwraps an array.
+ * Runs `work` in the transaction that `begin` opens and preserves its result or error. Otherwise, Drizzle and Kysely would report
+ * a failed rollback instead, Knex would report success after `trx.rollback()`, and postgres.js would unwrap an array.
  */
 export async function withOwnOutcome<Tx, Value>(
   begin: (work: Work<Tx, unknown>) => PromiseLike<unknown>,

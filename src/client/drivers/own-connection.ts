@@ -1,6 +1,6 @@
-// A part of a failed handler may still be running, as under `Promise.all`, and after the rollback its next statement would commit
-// by itself. The connection may also be stuck in a statement, or lead to a server that a failover has made read-only. So it is
-// closed, unless it is still in a transaction after the rollback: that one is somebody else's, usually a test's.
+// When a handler fails, we close its connection. Part of the handler might still be running, for example in `Promise.all`, and
+// its next statement would autocommit after the rollback. The connection could also be stuck in a statement or be read-only after
+// a failover. We keep it only if an outer transaction, usually from a test, is still open after the rollback.
 import { fieldsOf } from '../inbox/message-content.js'
 import { abandoned, closeConnection, refuseStatement } from './cut-off.js'
 import { containDeadlocks, IN_TRANSACTION } from './mysql2-status.js'
@@ -8,7 +8,7 @@ import { containDeadlocks, IN_TRANSACTION } from './mysql2-status.js'
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
 type Query = (statement: unknown, ...more: unknown[]) => Promise<unknown>
 
-/** A connection from a pool of pg or mysql2. */
+/** A pooled pg or mysql2 connection. */
 interface PooledConnection {
   query: Query
   /** Only recent versions of pg have this method. */
@@ -22,8 +22,8 @@ interface PooledConnection {
 const ROLLBACK_LIMIT_MS = 1_000
 
 /**
- * Runs `work` in the transaction that `begin` opens, and looks after the connection that was taken from a pool for it.
- * `connectionOf` returns undefined if the connection is the caller's, or cannot be reached.
+ * Runs `work` in the transaction that `begin` opens and cleans up the pooled connection if `work` fails. `connectionOf` returns
+ * undefined if the connection belongs to the caller or isn't accessible.
  */
 export async function onOwnConnection<Tx, Value>(
   begin: (work: Work<Tx, Value>) => Promise<Value>,
@@ -32,7 +32,7 @@ export async function onOwnConnection<Tx, Value>(
 ): Promise<Value> {
   let connection: PooledConnection | undefined
   let failure: Failure | undefined
-  // A connection that breaks would end the process if nobody listened. The next statement reports it.
+  // Without a listener, a connection error would crash the process. The next statement reports the error instead.
   const ignore = () => undefined
   try {
     return await begin(async (tx) => {
@@ -52,7 +52,7 @@ export async function onOwnConnection<Tx, Value>(
   }
 }
 
-/** Runs `rollBack`, and closes the connection unless it is still in a transaction. It never throws. */
+/** Runs `rollBack` and closes the connection unless it is still in a transaction. It never throws. */
 export async function rollBackNested(connection: unknown, rollBack: () => Promise<unknown>): Promise<'keep' | 'close'> {
   const failure = allowOnlyRollback(connection as PooledConnection)
   await failure.rollBack(rollBack).catch(() => undefined)
@@ -60,13 +60,13 @@ export async function rollBackNested(connection: unknown, rollBack: () => Promis
 }
 
 interface Failure {
-  /** Ends the failure by the state in which `send` leaves the connection. */
+  /** Sends the rollback, then closes the connection unless it's still in a transaction. */
   rollBack(send: () => Promise<unknown>): Promise<unknown>
-  /** Only the first call has an effect, and all return its outcome. */
+  /** Keeps or closes the connection. Later calls have no effect and return the first decision. */
   end(outcome: 'keep' | 'close'): 'keep' | 'close'
 }
 
-/** Makes the connection refuse the handler's statements. The library learns of the rollback only when its fate is decided. */
+/** Rejects the handler's statements. The rollback doesn't resolve until we've decided whether to keep the connection. */
 function allowOnlyRollback(connection: PooledConnection): Failure {
   const query = connection.query.bind(connection)
   const replaced = ['query', 'execute'].map((name) => [name, Object.getOwnPropertyDescriptor(connection, name)] as const)
@@ -101,10 +101,11 @@ function allowOnlyRollback(connection: PooledConnection): Failure {
       end((await isInTransaction()) ? 'keep' : 'close')
       return result
     }
-    // A closed connection of mysql2 never answers.
+    // Race against the timeout because a closed mysql2 connection never responds.
     return Promise.race([decide(), new Promise((_, reject) => (onTimeout = reject))]).finally(() => end('close'))
   }
-  // The statement may be the library's own, such as a rollback to a savepoint, after whose failure it releases the connection.
+  // Reject only after the decision. If its own statement fails, such as a savepoint rollback, the library releases the
+  // connection.
   const refuse = () => decision.then(refuseStatement)
   const onlyRollback: Query = (statement, ...more) => {
     const { text, sql = text ?? statement } = fieldsOf(statement)

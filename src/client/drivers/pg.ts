@@ -57,24 +57,24 @@ export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<ClientBa
  * await eraseEvents(pool, { aggregateId: 'c-1042', actor: 'erasure job', reason: 'request 88' })
  */
 export function eraseEvents(pool: Pool, options: EraseOptions): Promise<ErasureProgress> {
-  // A pool has the same method `query` as its clients.
+  // The cast is safe because a pool has the same `query` method as its clients.
   return eraseWith((statement) => driver.run(pool as unknown as ClientBase, statement), 'postgres', options)
 }
 
 async function inTransaction<Value>(pool: Pool, work: (client: ClientBase) => Promise<Value>): Promise<Value> {
   const client = await pool.connect()
-  // A connection that breaks between two queries would end the process if nobody listened. The next query says so.
+  // Without a listener, a connection error between queries would crash the process. The next query reports it instead.
   const ignore = () => undefined
   client.on('error', ignore)
   let isNested = (client as Partial<ClientBase>).getTransactionStatus?.() === 'T'
   try {
-    // A test's set-up may send a savepoint in place of BEGIN.
+    // A test harness might replace BEGIN with a savepoint.
     isNested = fieldsOf(await client.query('BEGIN'))['command'] === 'SAVEPOINT' || isNested
     const value = await work(client)
     await client.query('COMMIT')
     return value
   } catch (error) {
-    // The server rolls back for a connection that is closed. `own-connection.ts` has the reasons.
+    // Closing the connection makes the server roll back. See `own-connection.ts` for why we close it.
     if (isNested) await rollBackNested(client, () => client.query('ROLLBACK'))
     else closeConnection(client)
     throw error

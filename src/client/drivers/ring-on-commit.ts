@@ -2,7 +2,7 @@ import { addMiddlewareOnce, OWN_CALL, type Middleware } from '../../db/data-api/
 import { writesEvents } from '../../db/data-api/writes-events.js'
 import { ringAfterCommit } from '../doorbell/ring.js'
 
-/** Makes a service's Data API client ring after each commit that has written events, if `OUTBOX_RING_AFTER_COMMIT` asks for it. */
+/** Makes a service's Data API client invoke the relay after committing events if `OUTBOX_RING_AFTER_COMMIT` is `on`. */
 export function ringOnCommit(client: unknown): void {
   addMiddlewareOnce(client, { name: 'ring', step: 'initialize' }, () => {
     const ring = ringAfterCommit()
@@ -11,7 +11,7 @@ export function ringOnCommit(client: unknown): void {
 }
 
 function ringing(ring: () => Promise<void>): Middleware {
-  /** These open transactions have written events. */
+  /** The IDs of open transactions that wrote events. */
   const writers = new Set<string | undefined>()
   return (next, context) => async (call) => {
     const { transactionId, sql = '' } = call.input
@@ -19,15 +19,15 @@ function ringing(ring: () => Promise<void>): Middleware {
     const isWrite = writesEvents(sql)
     if (isWrite && transactionId) writers.add(transactionId)
     if (context.commandName === 'RollbackTransactionCommand') writers.delete(transactionId)
-    // A statement outside a transaction commits by itself.
+    // Statements outside a transaction autocommit.
     const commitsEvents = isCommit ? writers.has(transactionId) : isWrite && !transactionId
     try {
       const response = await next(call)
-      // A commit that has failed may be sent again, and must then ring again.
+      // Forget the transaction only on success because a retried commit must invoke the relay again.
       if (isCommit) writers.delete(transactionId)
       return response
     } finally {
-      // A commit whose response was lost may have succeeded. `createDataApiDatabase` rings for its own commits.
+      // Also invoke after errors because the commit might have succeeded. `createDataApiDatabase` handles its own commits.
       if (commitsEvents && call.input[OWN_CALL] !== true) await ring()
     }
   }

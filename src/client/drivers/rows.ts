@@ -3,8 +3,8 @@ import type { SqlRow, SqlValue } from '../../core/ports/index.js'
 type Fields = readonly { readonly name?: string }[]
 
 /**
- * Returns a library's result as plain rows, whatever its options did to them. A row that is still unreadable lacks the column
- * that its reader asks for, so the reader throws.
+ * Normalizes a query result to plain rows, regardless of the library's options. If the format isn't recognized, the expected
+ * column will be missing and reading it will throw.
  */
 export function rowsOf(answer: unknown): readonly SqlRow[] {
   // A library returns the rows, an object that holds them, or a pair of the rows and their column metadata.
@@ -17,8 +17,8 @@ export function rowsOf(answer: unknown): readonly SqlRow[] {
 }
 
 /**
- * A row is an array, an object, or an object with one object for each table. Each of our columns has a lower-case name of one
- * word, so that it can be found after a plugin has changed its case or prefixed it with its table.
+ * Handles rows as arrays, objects or objects nested by table. Our column names are single lowercase words so that we can still
+ * find them after a plugin changes their case or adds a table prefix.
  */
 function columnsOf(row: unknown, fields: Fields | undefined): (readonly [string, SqlValue])[] {
   return Object.entries(row ?? {}).flatMap(([key, value], index) => {

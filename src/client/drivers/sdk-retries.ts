@@ -1,8 +1,8 @@
-// By default the AWS SDK resends a statement whose response was lost, so that it takes effect twice in one transaction.
+// By default, the AWS SDK resends a statement if the response is lost, so it can run twice in one transaction.
 
 let hasWarned = false
 
-/** Warns once in each process, if a client of the Data API makes more than one attempt. */
+/** Warns once per process if a Data API client has retries enabled. */
 export function warnOfRetries(maxAttempts: number): void {
   if (hasWarned || !(maxAttempts > 1)) return
   hasWarned = true
@@ -20,11 +20,11 @@ interface StartedRequest {
 }
 
 /**
- * Runs a statement, and warns if it went to the Data API through a client that retries. Kysely and other libraries keep their
- * client private, but the SDK states its limit in a header of each request.
+ * Runs a statement and warns if it used a Data API client with retries enabled. Kysely and other libraries don't expose their
+ * client, so this reads the attempt limit from a request header.
  */
 export function watchingForRetries<Value>(run: () => Promise<Value>): Promise<Value> {
-  // This is no import, so that the writer still loads in runtimes that lack the module.
+  // Avoid a static import so that the writer still loads in runtimes without this module.
   const channels = (process as Partial<NodeJS.Process>).getBuiltinModule?.('node:diagnostics_channel')
   const inspect = (message: unknown): void => {
     const { request } = message as StartedRequest

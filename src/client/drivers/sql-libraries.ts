@@ -1,10 +1,10 @@
-// The libraries that /sql knows. It recognises them by their members, because it imports none of them.
+// The libraries that /sql supports. They're detected by their members to avoid importing them.
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlParameter } from '../../core/ports/index.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { numbered } from './tagged.js'
 
-/** An open transaction of any library. `parameters` are numbered `$1` on PostgreSQL, and `?` on MySQL. */
+/** An open transaction from any library. Placeholders are `$1` on PostgreSQL and `?` on MySQL. */
 export interface AnyTransaction {
   /** Runs one statement in the transaction. */
   query(sql: string, parameters: unknown[]): PromiseLike<unknown>
@@ -12,9 +12,9 @@ export interface AnyTransaction {
 
 /** The `tx` of postgres.js's `sql.begin()`. */
 export interface PostgresJsTransaction {
-  /** Runs one statement in the transaction, and binds its parameters. */
+  /** Runs one statement in the transaction and binds its parameters. */
   unsafe(sql: string, parameters: never[]): PromiseLike<unknown>
-  /** Only a transaction has this method, so the compiler rejects a pool in its place. */
+  /** Only transactions have this method, so passing a pool is a compile error. */
   readonly savepoint: unknown
 }
 
@@ -22,23 +22,23 @@ export interface PostgresJsTransaction {
 export interface KnexTransaction {
   /** Runs one statement in the transaction. */
   raw(sql: string, parameters: never[]): PromiseLike<unknown>
-  /** Only a transaction has this method, so the compiler rejects a pool in its place. */
+  /** Only transactions have this method, so passing a pool is a compile error. */
   isCompleted(): boolean
 }
 
 /** The `transaction` of `sequelize.transaction()`. */
 export interface SequelizeTransaction {
-  /** Only a transaction has this method, so the compiler rejects anything else in its place. */
+  /** Only transactions have this method, so passing anything else is a compile error. */
   afterCommit(hook: () => void): void
 }
 
-/** The `em` of MikroORM's `em.transactional()`, or one after `em.begin()`. */
+/** A MikroORM entity manager inside `em.transactional()` or after `em.begin()`. */
 export interface MikroOrmTransaction {
-  /** Says whether the entity manager has an open transaction. */
+  /** Returns whether the entity manager has an open transaction. */
   isInTransaction(): boolean
 }
 
-/** A transaction of any library that `/sql` supports. */
+/** A transaction from any library that `/sql` supports. */
 export type SqlLibraryTransaction =
   | AnyTransaction
   | PostgresJsTransaction
@@ -46,7 +46,7 @@ export type SqlLibraryTransaction =
   | SequelizeTransaction
   | MikroOrmTransaction
 
-/** The members that the libraries have at run time, of which their types show only some. */
+/** The libraries' runtime members, including some that their types don't expose. */
 interface Members extends AnyTransaction, PostgresJsTransaction, KnexTransaction, SequelizeTransaction, MikroOrmTransaction {
   execute(sql: string, parameters: unknown[]): PromiseLike<unknown>
   readonly sequelize: { query(sql: string, options: object): PromiseLike<unknown> }
@@ -59,12 +59,12 @@ interface Members extends AnyTransaction, PostgresJsTransaction, KnexTransaction
 }
 
 interface Library {
-  /** False if the library knows that this is no open transaction. */
+  /** False if the library can detect that this isn't an open transaction. */
   readonly isOpen: boolean
   query(texts: readonly string[], values: SqlParameter[], engine: EngineName): PromiseLike<unknown>
 }
 
-/** Sequelize applies the `query` option of its constructor to every statement, and these would change the result. */
+/** Overrides any `query` defaults from the Sequelize constructor that would change the shape of the result. */
 const plainResult = { type: 'RAW', plain: false, nest: false }
 
 export function libraryOf(given: SqlLibraryTransaction): Library {
@@ -95,7 +95,7 @@ export function libraryOf(given: SqlLibraryTransaction): Library {
       try {
         return await tx.query(numbered(texts, engine), values)
       } catch (cause) {
-        // PostgreSQL's syntax error for a statement of MySQL shows that the row with the server's version never arrived.
+        // A PostgreSQL syntax error means that we wrongly assumed MySQL because the version query returned no rows.
         if (engine === 'postgres' || (cause as { readonly code?: unknown } | null)?.code !== '42601') throw cause
         throw new SqlError('permanent', 'query() must return the rows', { errorName: 'UnexpectedAnswer', cause })
       }
@@ -104,8 +104,8 @@ export function libraryOf(given: SqlLibraryTransaction): Library {
 }
 
 /**
- * Whatever begins transactions is a database, except for the manager of an open TypeORM transaction. A repository of TypeORM
- * runs its statements through its manager, and a manager through its query runner.
+ * Treats any object that can start transactions as a database, except for the manager of an open TypeORM transaction. In TypeORM,
+ * a repository delegates to its manager, which delegates to its query runner.
  */
 function isOutsideTransaction(tx: Partial<Members>): boolean {
   const manager = (tx.target === undefined ? tx : tx.manager) ?? tx

@@ -9,11 +9,11 @@ import { rowsOf } from './rows.js'
 export interface TaggedLibrary<Tx> {
   /** This is set if the library supports a single engine. */
   readonly only?: EngineName
-  /** Throws `noTransaction()` if the library can tell that `tx` is no open transaction. */
+  /** Throws `noTransaction()` if the library can detect that `tx` isn't an open transaction. */
   requireOpen(tx: Tx): Promise<void> | void
-  /** Runs a statement, and returns the library's result as it is. */
+  /** Runs a statement and returns the library's raw result. */
   query(tx: Tx, texts: TemplateStringsArray, values: SqlParameter[], engine: EngineName): PromiseLike<unknown>
-  /** Wraps the driver's first statement, which asks for the engine. */
+  /** Wraps the driver's first statement, which detects the engine. */
   aroundFirstStatement?<Value>(run: () => Promise<Value>): Promise<Value>
 }
 
@@ -34,8 +34,9 @@ export function taggedDriver<Tx>(library: TaggedLibrary<Tx>): Driver<Tx> {
       if (engine === undefined) {
         const ask = () => run(tx, versionStatement)
         const [row] = await (library.aroundFirstStatement?.(ask) ?? ask())
-        // The only column is also found in an array without names, which is enough for a write that reads nothing else.
-        // A wrapper or a test double may return no rows at all. A write needs none on MySQL, and PostgreSQL refuses that SQL.
+        // Fall back to the column position for rows without names, which is enough for writes that don't read other results.
+        // Assume MySQL if a wrapper or test double doesn't return rows: MySQL writes don't need them, and PostgreSQL rejects
+        // MySQL's syntax.
         engine = row === undefined ? 'mysql' : engineCalled(text({ version: row[0], ...row } as SqlRow, 'version'))
       }
       return engine
@@ -60,7 +61,7 @@ function withEncodedStrings(statement: SqlStatement): SqlStatement {
   return { ...statement, sql, parameters }
 }
 
-/** Our statements name their parameters: `:events`. */
+/** Splits a statement at its named parameters, such as `:events`. */
 function partsOf(sql: string): readonly [texts: string[], names: string[]] {
   const parts = sql.split(/(?<!:):([a-z_]+)/)
   return [parts.filter((_, index) => index % 2 === 0), parts.filter((_, index) => index % 2 === 1)]

@@ -33,7 +33,7 @@ export interface EraseOptions extends ErasureSelector {
     | undefined
 }
 
-/** Runs the steps of an erasure until nothing is left. `run` must give each statement a transaction of its own. */
+/** Runs erasure steps until the erasure is complete or aborted. `run` must use a separate transaction for each statement. */
 export async function eraseWith(run: Run, engine: EngineName, options: EraseOptions): Promise<ErasureProgress> {
   const { actor, reason, schema = 'outbox', signal, ...selector } = options
   checkSelector(selector)
@@ -48,10 +48,14 @@ export async function eraseWith(run: Run, engine: EngineName, options: EraseOpti
   }
 }
 
-/** The codes for a missing routine or schema. MySQL answers 1370 instead if the user could not call such a routine anyway. */
+/**
+ * Error codes for a missing routine or schema. MySQL returns 1370 instead if the user wouldn't be allowed to call the routine.
+ */
 const missingRoutineCodes: readonly unknown[] = ['42883', '3F000', 1305, 1370]
 
-/** Returns a rejection handler that adds the fix. An eraser may not read the schema's version, so nothing can check that first. */
+/**
+ * Returns a rejection handler that adds the fix. We can't check up front because `outbox_eraser` can't read the schema version.
+ */
 function explainMissingRoutine(schema: string): (error: unknown) => never {
   return (error) => {
     // pg, mysql2 and SqlError each have their own name for the code.

@@ -2,22 +2,22 @@ import { inboxStores } from '../../store/inbox-stores.js'
 import type { SessionEnd } from '../../store/shared/inbox-port.js'
 import type { InboxSession, InNewSession } from './session.js'
 
-/** A session that has not answered after this time is taken to be in a statement of the handler. */
+/** If a session doesn't respond within this time, assume that it's running one of the handler's statements. */
 const ANSWER_MS = 100
 
-/** Says what a library allows the inbox to do to the session of an abandoned transaction. */
+/** The ways that a library lets the inbox stop an abandoned transaction's session. */
 export interface EndOptions {
-  /** The default is `terminate`. A library that would not survive that gets `abort`. */
+  /** Defaults to `terminate`. Use `abort` for libraries that can't handle a terminated session. */
   readonly how?: SessionEnd
-  /** Makes the connection refuse statements at once, and frees its place in the pool. Few libraries let us reach one. */
+  /** Immediately closes the connection and frees its pool slot. Only a few libraries expose the connection. */
   readonly close?: () => void
-  /** The Data API has no pool that could lack a second connection. */
+  /** Omits the advice about pool size, which doesn't apply to the Data API. */
   readonly isDataApi?: true
 }
 
-/** The two moments in the end of a session. Neither promise rejects. */
+/** The two stages of ending a session. Neither promise rejects. */
 interface Ending {
-  /** Resolves when the library may go on to roll back, and says how the session was ended. */
+  /** Resolves to the method used, as soon as the library can proceed with its rollback. */
   readonly released: Promise<SessionEnd>
   /** Resolves to whether the server has been told to roll back. */
   readonly ended: Promise<boolean>
@@ -32,7 +32,8 @@ export function endSession(
   const askedAtMs = Date.now()
   const obeyed = session.then(
     async ({ store, run }) => {
-      // They are sent together, so that no statement of the handler comes between them. Closing does the work of all but one.
+      // Send these together so that the handler can't interleave a statement. If we can close the connection, the first is
+      // enough.
       const statements = store.endStatements(how).slice(0, close === undefined ? undefined : 1)
       const answers = await Promise.allSettled(statements.map(async (sql) => run({ sql, repeatable: false })))
       return !answers.some((answer) => answer.status === 'rejected' && isStillRunning(answer.reason))
@@ -42,7 +43,7 @@ export function endSession(
   const obeyedAtOnce = within(ANSWER_MS, obeyed).finally(close)
 
   const endFromOutside = async (): Promise<boolean> => {
-    // A session has no id until it has inserted a record, and until then it holds no lock.
+    // The session ID is known only after inserting a record. Before that, the session doesn't hold any locks.
     const { id } = await session
     if (id !== undefined) await inNewSession(({ store, run }) => store.endOtherSession(run, { id, how, askedAtMs }))
     return true
@@ -55,7 +56,7 @@ export function endSession(
       ({ store }) => (store === inboxStores.mysql ? 'terminate' : how),
       () => how,
     )
-  // The second session may have to wait for the pool, while the statement ends by itself.
+  // The statement might finish while the second session is still waiting for a connection.
   return { released, ended: Promise.race([ended, obeyed.then((isOver) => isOver || ended)]) }
 }
 
@@ -66,8 +67,8 @@ function within(timeoutMs: number, answer: Promise<boolean>): Promise<boolean> {
 }
 
 /**
- * The Data API does not queue a statement behind another, and Prisma 8 sends none while a nested transaction is open. This
- * follows `cause`, because libraries wrap the Data API's error.
+ * Detects a statement that was rejected because the session is busy. The Data API doesn't queue statements, and Prisma 8 rejects
+ * them while a nested transaction is open. Follows `cause` because libraries wrap the Data API's error.
  */
 function isStillRunning(error: unknown): boolean {
   if (!(error instanceof Error)) return false

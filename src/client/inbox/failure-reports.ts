@@ -1,11 +1,11 @@
 import { responseLimitMsOf, type LambdaContext } from './time-limit.js'
 
-/** The promises that `onFailure` has returned for one batch. Lambda freezes a process that has responded, so they are awaited. */
+/** Tracks the promises that `onFailure` returns for a batch. They must be awaited before Lambda freezes the process. */
 export class FailureReports {
-  /** Each report is mapped to the function that logs its failure instead. */
+  /** Maps each pending report to its fallback logger. */
   readonly #unfinished = new Map<Promise<void>, () => void>()
 
-  /** Ignores a result that is no promise. */
+  /** Ignores results that aren't promises. */
   add(result: unknown, logInstead: () => void): void {
     if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return
     const report: Promise<void> = Promise.resolve(result).then(
@@ -17,7 +17,7 @@ export class FailureReports {
     this.#unfinished.set(report, logInstead)
   }
 
-  /** Waits for the reports until the function must respond, and logs the failures of those that are still unfinished. */
+  /** Waits for the reports until the function must respond, then uses the fallback logger for any unfinished reports. */
   async finish(context: LambdaContext | undefined): Promise<void> {
     if (this.#unfinished.size === 0) return
     const limitMs = responseLimitMsOf(context)

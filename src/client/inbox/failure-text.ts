@@ -1,24 +1,24 @@
-// Words a handler's error for the default log, without any text that may quote the payload.
+// Formats a handler's error for the default logger, omitting any text that might contain payload data.
 import { OutboxError, SqlError } from '../../core/model/errors.js'
 import { fieldsOf } from './message-content.js'
 
 const MAX_CAUSES = 5
-/** With these SQLSTATEs, a service's own trigger or procedure has chosen the message. */
+/** These SQLSTATEs indicate a custom message raised by the service's trigger or procedure. */
 const RAISED_BY_SERVICE = /^(P0|45)/
-/** The Data API has the server's codes only at the end of its message. */
+/** The Data API reports the server's error codes only at the end of its message. */
 const CODES_OF_DATA_API = /(?:Error code: ([1-9]\d*); )?SQLState: ([0-9A-Z]{5})$/
 
-/** Our own messages name no values. Those of databases and their libraries do. */
+/** Includes only our own error messages because messages from databases and libraries can contain values. */
 export function withoutValues(error: unknown): string {
   if (!(error instanceof Error)) return `a value of type ${typeof error} was thrown`
   const chain = [error]
   for (let cause = causeOf(error); cause instanceof Error && chain.length <= MAX_CAUSES; cause = causeOf(cause)) chain.push(cause)
   const names = chain.map(nameOf)
-  // The message of a SqlError has its codes already.
+  // A SqlError's message already includes its codes.
   if (error instanceof SqlError && !RAISED_BY_SERVICE.test(error.sqlState ?? '')) return `${error.name}: ${error.message}`
   if (error instanceof OutboxError && !(error instanceof SqlError))
     return [`${error.name}: ${error.message}`, ...names.slice(1)].join(', caused by ')
-  // The stack includes the message, whose last lines may look like frames.
+  // Filter out lines of the message that look like stack frames.
   const frames = /(\n +at .*)*$/.exec(error.stack ?? '')?.[0].split('\n') ?? []
   const places = frames.filter((frame) => !chain.some(({ message }: { message: unknown }) => String(message).includes(frame)))
   const advice = "its message may quote the payload: use sqsHandler's onFailure option to see it"
@@ -31,7 +31,7 @@ function causeOf(error: Error): unknown {
   return cause ?? parent ?? fieldsOf(meta)['driverAdapterError']
 }
 
-/** Returns the error's name and codes. The `code` of pg is the SQLSTATE, and Prisma's adapters keep theirs in a plain object. */
+/** Returns the error's name and codes. pg puts the SQLSTATE in `code`, and Prisma adapters put their codes in a plain object. */
 function nameOf(error: Error): string {
   const { code, sqlState, $metadata, cause } = fieldsOf(error)
   const { originalCode, state } = error.name === 'DriverAdapterError' ? fieldsOf(cause) : {}

@@ -159,7 +159,7 @@ export function inboxOf<Tx, Database>(
       session.id = sessionId
       return { record, isNew }
     }
-    // The unnamed inbox always comes first, so that all versions of a consumer wait for each other there and cannot deadlock.
+    // Always insert into the unnamed inbox first so that all versions of a consumer lock in the same order and can't deadlock.
     if (usesUnnamedInbox) {
       const unnamed = await insert(unnamedScope, queueArn)
       if (!unnamed.isNew || consumer === undefined) return unnamed
@@ -177,7 +177,7 @@ export function inboxOf<Tx, Database>(
     const { store, run } = session
     const { record, isNew } = await wait((maxWaitMs) => recordEvent(session, event, queueArn, maxWaitMs))
     const ownRecord = isNew ? store.ownRecordStatement?.(record) : undefined
-    // The record of another instance proves the effect, but nothing else that a caller's transaction did.
+    // Another instance's record proves that the effect was applied, but not that the caller's other changes were committed.
     const statement = ownRecord ?? (ownsTransaction ? store.selectStatement(record, '1 AS handled') : undefined)
     if (statement !== undefined) driver.provenBy?.(tx, { statement, byRow: true })
     if (!isNew) {
@@ -223,7 +223,7 @@ export function inboxOf<Tx, Database>(
       const storesQueue = usesUnnamedInbox && queueArn !== undefined && (await detector.isSupported())
       const options = { ownsTransaction: true, queueArn: storesQueue ? queueArn : undefined, wait }
       const handle = (tx: Tx, session: InboxSession) => runOnce(tx, session, event, effectInTime, options)
-      // If the engine must wait for the record in a separate transaction, the first one does only that.
+      // Some engines must wait for the record in a separate transaction. In that case, a second transaction handles the event.
       const handled = await attempt.inTransaction(async (tx, session) => {
         const { awaitRecord } = session.store
         if (!redelivered || awaitRecord === undefined) return handle(tx, session)

@@ -1,6 +1,6 @@
 import { processWide } from '../../core/model/process-wide.js'
 
-/** Knows the connections of a database that abandoned attempts still keep. */
+/** Tracks the database connections that abandoned attempts still hold. */
 export class KeptConnections {
   #count = 0
   #onlyConnectionFree: Promise<unknown> | undefined
@@ -9,7 +9,9 @@ export class KeptConnections {
     return this.#count > 0
   }
 
-  /** Another transaction on the only connection would commit or roll back the abandoned one, so none may begin before this. */
+  /**
+   * Await this before starting a transaction. On a single connection, the new one would commit or roll back the abandoned one.
+   */
   get onlyConnectionFree(): Promise<unknown> | undefined {
     return this.#onlyConnectionFree
   }
@@ -23,7 +25,7 @@ export class KeptConnections {
 
 const ofDatabase = processWide('kept-connections', () => new WeakMap<object, KeptConnections>())
 
-/** Several inboxes may share a database. */
+/** Returns one tracker per database because multiple inboxes can share a database. */
 export function keptConnectionsOf(database: unknown): KeptConnections {
   const key = Object(database) as object
   const kept = ofDatabase.get(key) ?? new KeptConnections()

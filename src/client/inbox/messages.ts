@@ -91,7 +91,7 @@ export function fromVerifiedWebhook(body: string | Uint8Array, headers: object):
   const header = headerReader(headers)
   const webhookId = header('webhook-id') ?? ''
   const type = percentDecoded(header('outbox-event-type') ?? '')
-  // A replay with --again appends its id to the event's. Another producer's id can look the same, but has no type beside it.
+  // `--again` appends the replay ID to the event ID. Other producers' IDs can look the same but don't come with a type header.
   const [, id = webhookId, replayId] = /^(.+)-(\w{8}(?:-\w{4}){3}-\w{12})$/.exec(webhookId) ?? []
   return eventIn(body, header('content-type'), {
     id,
@@ -108,13 +108,13 @@ function eventIn(body: unknown, contentType: string | undefined, label: Label): 
   return event
 }
 
-/** The body is bytes or text, or else the client has already parsed it. Bytes stay bytes if their content type is not JSON's. */
+/** Accepts bytes, text or already parsed JSON. Binary payloads are returned as bytes. */
 function contentOf(body: unknown, contentType = 'application/json'): unknown {
   if (!(body instanceof Uint8Array)) return typeof body === 'string' ? parsed(body) : body
   const text = (): string => Buffer.from(body).toString()
   if (/^[^;]*json\s*(;|$)/i.test(contentType)) return parsed(text())
   try {
-    // Other producers often label their JSON wrongly, but only the relay sends a binary payload.
+    // Try JSON anyway because other producers often set the wrong content type. Only the relay sends binary payloads.
     const content = parsed(text())
     return /^text\//i.test(contentType) || 'specversion' in fieldsOf(content) ? content : body
   } catch {
@@ -129,7 +129,7 @@ function headerReader(headers: unknown): (name: string) => string | undefined {
   return (name) => textOf(pairs.findLast(([key]) => textOf(key)?.toLowerCase() === name)?.[1])
 }
 
-/** Lambda passes bytes as a list of numbers, for RabbitMQ inside `{ bytes }`. Any other list holds a repeated header. */
+/** Lambda passes bytes as an array of numbers, wrapped in `{ bytes }` for RabbitMQ. Any other array is a repeated header. */
 function textOf(value: unknown): string | undefined {
   if (typeof value === 'string') return value
   if (value instanceof Uint8Array) return Buffer.from(value).toString()

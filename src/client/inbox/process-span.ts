@@ -12,7 +12,6 @@ import {
 import { continueTrace, parseTraceparent } from '../../telemetry/tracing/trace-context.js'
 import { fieldsOf } from './message-content.js'
 
-/** Says which consumer handles which event, and where it came from. */
 export interface Delivery {
   /** The event as it was received, or only its id. */
   readonly event: unknown
@@ -20,7 +19,7 @@ export interface Delivery {
   readonly queueArn: string | undefined
 }
 
-/** Runs `handle` in a span that continues the event's trace, if the application has registered an OpenTelemetry SDK. */
+/** Runs `handle` in a span that continues the event's trace if an OpenTelemetry SDK is registered. */
 export async function inProcessSpan<Result extends { readonly handled: boolean }>(
   delivery: Delivery,
   handle: () => Promise<Result>,
@@ -49,7 +48,7 @@ function startSpan(sdk: OpenTelemetry, { event, consumer, queueArn }: Delivery):
   const active = sdk.context?.active() ?? newContext()
   const ambient = spanContextIn(active)
   const writer = parseTraceparent(fields['traceparent'])
-  // The instrumentation of a broker's client may have continued the trace already, and its span is then the nearer parent.
+  // If the broker client's instrumentation already continued the trace, use its span as the parent.
   const keepsParent = writer === undefined || writer.traceId === ambient?.traceId
   const parent = keepsParent ? active : continueTrace(sdk, active, fields, writer)
   const links = [writer, keepsParent ? undefined : ambient].flatMap((context) => (context === undefined ? [] : [{ context }]))
@@ -68,7 +67,7 @@ function startSpan(sdk: OpenTelemetry, { event, consumer, queueArn }: Delivery):
   return { span, context: withSpan(parent, span) }
 }
 
-/** A caller may pass a whole message by mistake, which the inbox refuses only after the span has begun. */
+/** Keeps payloads out of spans. A caller might pass a whole message as the ID, and validation runs after the span starts. */
 function isEventId(id: string): boolean {
   return /^[\w.:/-]{1,255}$/.test(id)
 }

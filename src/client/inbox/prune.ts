@@ -7,9 +7,9 @@ import type { LambdaContext, TimeLimit } from './time-limit.js'
 /** Maximum number of records deleted in one transaction. That many keys of any length fit into one Data API response. */
 const BATCH_SIZE = 500
 const MAX_AGE_DAYS = 36_500
-/** With one batch for this many events, records can be deleted five times as fast as they are written. */
+/** Running one batch per this many events deletes records up to five times as fast as they're written. */
 const EVENTS_PER_BATCH = BATCH_SIZE / 5
-/** These bound the time that such a batch is given, including its rollback. */
+/** The minimum and maximum time allowed for an automatic batch, including its rollback. */
 const MIN_BATCH_MS = 750
 const MAX_BATCH_MS = 2_500
 /** How often a batch searches all expired records, to find any that were locked or restored behind the usual starting point. */
@@ -63,10 +63,10 @@ export async function pruneInbox(
 }
 
 /**
- * Returns a function to call after each commit. Its first call, and every hundredth after it, deletes one batch of old records in a
- * transaction of its own. It never throws, because the event has taken effect.
+ * Returns a function to call after each commit. The first call and every 100th call after it delete a batch of old records in a
+ * separate transaction. The function never throws because the event is already committed.
  *
- * Most batches search only the records that have expired since this instance last caught up.
+ * Most batches search only the records that expired since this instance last caught up.
  */
 export function selfPruning<Tx>(
   transactions: Transactions<Tx>,
@@ -89,7 +89,7 @@ export function selfPruning<Tx>(
     const lookBackSeconds =
       isFullSearch || caughtUpAtMs === undefined ? undefined : Math.ceil((startedAtMs - caughtUpAtMs) / 1000) + OVERLAP_SECONDS
     const attempt = new Attempt(transactions)
-    // Some libraries cannot interrupt a statement, so a wait for a lock could keep the only connection from the next message.
+    // Skip locked rows. Some libraries can't interrupt a statement, so a lock wait could tie up the only connection.
     const batch = { olderThanDays, limit: BATCH_SIZE, skipsLocked: true, lookBackSeconds }
     const pruneOnce = async (): Promise<void> => {
       const hasMore = await attempt.inTransaction(async (_, { store, run }) => {
@@ -110,7 +110,7 @@ export function selfPruning<Tx>(
   }
 }
 
-/** A batch takes at most half of the remaining time, so a function with Lambda's default timeout of 3 s prunes too. */
+/** Limits a batch to half of the remaining time so that pruning also works with Lambda's default 3 s timeout. */
 function limitWithin(context: LambdaContext | undefined): TimeLimit | undefined {
   const totalMs = Math.min(MAX_BATCH_MS, (context?.getRemainingTimeInMillis() ?? Infinity) / 2)
   return totalMs >= MIN_BATCH_MS ? { workMs: totalMs * 0.8, graceMs: totalMs * 0.2 } : undefined

@@ -1,23 +1,26 @@
-// A transaction that was abandoned without a rollback holds its event's record, through the Data API for three minutes. These
-// strategies say how long another delivery of that event waits for it.
+// A transaction that's abandoned without a rollback keeps its inbox record locked, which lasts three minutes with the Data API.
+// These strategies control how long another delivery of the same event waits for the lock.
 import { OutboxError } from '../../core/model/errors.js'
 import { fieldsOf } from './message-content.js'
 
-/** The database ends the wait of a redelivery after this time. */
+/** The database-side timeout for a redelivered event. */
 const REDELIVERY_WAIT_MS = 1_000
-/** This is longer, because it also includes the network and the statements themselves. */
+/** The client-side timeout is longer because it includes network and execution time. */
 const FIRST_DELIVERY_WAIT_MS = 3_000
 
-/** Runs statements that may wait for a record, and tells them how long the database should let them wait. */
+/** Runs statements that might block on a record, passing them the database-side timeout. */
 export type RecordWait = <Value>(statements: (maxWaitMs?: number) => Promise<Value>) => Promise<Value>
 
 export const waitWithoutLimit: RecordWait = (statements) => statements()
 
-/** This leaves no statement waiting in the database. It costs MySQL another transaction, and makes RDS Proxy pin PostgreSQL. */
+/**
+ * Never leaves a statement waiting in the database, but requires an extra transaction on MySQL and causes RDS Proxy pinning on
+ * PostgreSQL.
+ */
 export function waitLimitedByDatabase(): RecordWait {
   let locked: OutboxError | undefined
   return async (statements) => {
-    // The Data API's transactions are retried after a lock timeout, which would multiply the wait.
+    // Fail fast because Data API transactions are retried after a lock timeout, which would multiply the wait.
     if (locked !== undefined) throw locked
     try {
       return await statements(REDELIVERY_WAIT_MS)
@@ -28,7 +31,7 @@ export function waitLimitedByDatabase(): RecordWait {
   }
 }
 
-/** This costs nothing unless the record is held, which on a first delivery is rare. */
+/** Has no overhead unless the record is locked, which is rare on a first delivery. */
 export function waitLimitedByTimer(abandon: (reason: OutboxError) => void): RecordWait {
   return (statements) => {
     const timer = setTimeout(() => abandon(recordLocked(FIRST_DELIVERY_WAIT_MS)), FIRST_DELIVERY_WAIT_MS)
@@ -41,7 +44,7 @@ function recordLocked(waitedMs: number, cause?: unknown): OutboxError {
   return new OutboxError('RecordLocked', `the event could not be recorded within ${waitedMs} ms: ${reason}`, { cause })
 }
 
-/** Follows `cause`, because database libraries wrap the server's error. */
+/** Follows `cause` because database libraries wrap the server's error. */
 function isLockTimeout(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   const { code, errno } = fieldsOf(error)

@@ -8,23 +8,23 @@ import type { Driver, Run } from '../../store/shared/writing-port.js'
 export interface InboxSession {
   readonly store: InboxStore
   readonly run: Run
-  /** Identifies the session to another one. The insert of a record returns it. */
+  /** The ID that another session uses to stop this one. Set after inserting a record. */
   id?: string | undefined
 }
 
-/** Runs `work` in a new transaction, and commits it. */
+/** Runs `work` in a new transaction and commits it. */
 export type InNewSession = <Value>(work: (session: InboxSession) => Promise<Value>) => Promise<Value>
 
 export async function sessionOf<Tx>(driver: Driver<Tx>, tx: Tx): Promise<InboxSession> {
   return { store: inboxStores[await driver.engineOf(tx)], run: (statement) => driver.run(tx, statement) }
 }
 
-/** Returns a rejection handler that adds the cure to an error about a missing table or permission, and rethrows any other. */
+/** Returns a rejection handler that adds the fix to missing table and permission errors. Other errors are rethrown unchanged. */
 export function explainMissingTable(scope: InboxScope, permissions: string): (error: unknown) => never {
   return (error) => {
     if (!isMissingTable(error)) throw error
     const table = `${scope.schema}.${inboxTableName(scope)}`
-    // Our client of the Data API knows the user, and so the whole statement.
+    // Our Data API client looks up the user, so its error includes the exact GRANT statement.
     const [statement] = /run GRANT .*/.exec((error as Error).message) ?? [`grant ${permissions} on it`]
     const cure = `set inbox: true on the DataApiUser, or create it with "outbox migrate --inbox", and ${statement}`
     throw new ConfigurationError('schema', `table ${table} is missing, or this user lacks a permission: ${cure}`, {
@@ -33,7 +33,7 @@ export function explainMissingTable(scope: InboxScope, permissions: string): (er
   }
 }
 
-/** Follows `cause`, because database libraries wrap the server's error. */
+/** Follows `cause` because database libraries wrap the server's error. */
 function isMissingTable(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   return /inbox(_events)?\W+(does not|doesn't) exist|denied .*table \W?inbox/.test(error.message) || isMissingTable(error.cause)

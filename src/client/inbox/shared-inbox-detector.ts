@@ -1,7 +1,7 @@
 import type { InboxRecord } from '../../store/shared/inbox-port.js'
 import type { InboxSession, InNewSession } from './session.js'
 
-/** Detects consumers that share the unnamed inbox and therefore skip each other's events, by the queues that they read. */
+/** Compares queue ARNs to detect consumers that share the unnamed inbox and therefore skip each other's events. */
 export class SharedInboxDetector {
   readonly #inNewSession: InNewSession
   readonly #schema: string
@@ -13,7 +13,9 @@ export class SharedInboxDetector {
     this.#schema = schema
   }
 
-  /** An inbox that has not been migrated cannot store queues. Asking in a separate transaction leaves the effect's snapshot alone. */
+  /**
+   * Older inbox schemas can't store queue ARNs. The check uses a separate transaction to avoid affecting the handler's snapshot.
+   */
   async isSupported(): Promise<boolean> {
     return (this.#isSupported ??= await this.#inNewSession(({ store, run }) => store.canStoreQueue(run, this.#schema)))
   }
@@ -23,7 +25,7 @@ export class SharedInboxDetector {
     this.#isSupported = undefined
   }
 
-  /** Warns, once for each other queue, if the existing record of a skipped event came from another queue. */
+  /** Warns if a skipped event was first recorded from a different queue. Each queue is reported once. */
   async checkSkipped({ store, run }: InboxSession, record: InboxRecord): Promise<void> {
     if (record.queueArn === undefined) return
     const [row] = await run(store.selectStatement(record, 'queue_arn AS queue'))

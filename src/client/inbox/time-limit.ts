@@ -7,7 +7,7 @@ export interface LambdaContext {
   getRemainingTimeInMillis(): number
 }
 
-/** Divides the remaining time of an invocation. What neither part takes is left for the function's response. */
+/** Splits an invocation's remaining time. Any time left over is reserved for returning the response. */
 export interface TimeLimit {
   /** The time until the handler is abandoned. */
   readonly workMs: number
@@ -16,10 +16,10 @@ export interface TimeLimit {
 }
 
 const MAX_MARGIN_MS = 1_000
-/** A timer with a longer delay would fire at once. */
+/** Node.js fires timers with longer delays immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
-/** An invocation keeps its first margin, so that the last message of a batch has as long to roll back as the first. */
+/** Caches the margin per invocation so that the last message in a batch has as much time to roll back as the first. */
 const margins = new WeakMap<LambdaContext, number>()
 
 /** Returns the second argument of a handler if it is Lambda's context. Tests and `Array.map` pass other things. */
@@ -36,7 +36,7 @@ export function timeLimitOf(context: LambdaContext | undefined): TimeLimit | und
   return { workMs: remainingMs - marginMs, graceMs: marginMs / 2 }
 }
 
-/** Returns the time until the function must respond, which is later than the end of a rollback's grace. */
+/** Returns the time until the function must respond, which is after the grace period for rollbacks. */
 export function responseLimitMsOf(context: LambdaContext | undefined): number | undefined {
   const time = timeOf(context)
   return time && Math.max(0, time.remainingMs - time.marginMs / 4)
@@ -45,7 +45,7 @@ export function responseLimitMsOf(context: LambdaContext | undefined): number | 
 function timeOf(context: LambdaContext | undefined): { readonly remainingMs: number; readonly marginMs: number } | undefined {
   const remainingMs = context?.getRemainingTimeInMillis() ?? NaN
   if (context === undefined || !(remainingMs <= MAX_TIMER_MS)) return undefined
-  // No invocation begins without any time, but the contexts that tests build often do.
+  // Treat an initial value of 0 as no limit. It's common in mock contexts and never occurs in Lambda.
   if (remainingMs === 0 && !margins.has(context)) return undefined
   const marginMs = margins.get(context) ?? Math.min(MAX_MARGIN_MS, Math.max(0, remainingMs) / 4)
   margins.set(context, marginMs)

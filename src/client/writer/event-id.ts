@@ -1,14 +1,14 @@
-/** Makes UUIDv7 ids that grow within this process, even when its clock stands still or goes back (RFC 9562, 6.2, method 1). */
+/** Generates UUIDv7 IDs that increase within this process, even if the clock stalls or moves back (RFC 9562, 6.2, method 1). */
 export function createEventIds(epochMs: () => number = Date.now): () => string {
   let lastMs = 0
   let counter = 0
   return () => {
     const nowMs = epochMs()
-    // Node.js draws the random bytes of UUIDs in bulk, which is much cheaper than a call of getRandomValues().
+    // Node.js generates the random bytes for UUIDs in bulk, which is much cheaper than calling getRandomValues().
     const random = crypto.randomUUID()
     counter++
     if (nowMs > lastMs || counter > 0xfff) {
-      // The counter starts in the lower half, so that a millisecond has room for at least 2,048 ids.
+      // The counter starts in the lower half so that a millisecond has room for at least 2,048 ids.
       counter = parseInt(random.slice(0, 3), 16) & 0x7ff
       lastMs = Math.max(nowMs, lastMs + 1)
     }
@@ -18,7 +18,6 @@ export function createEventIds(epochMs: () => number = Date.now): () => string {
   }
 }
 
-/** The next id of this process. */
 export const nextEventId = createEventIds()
 
 function hex(value: number, digits: number): string {

@@ -1,9 +1,9 @@
 import { InvalidEventError } from '../../core/model/errors.js'
 
-/** What JSON would lose, and how to avoid that. Neither text quotes the payload. */
+/** Describes a value that JSON would lose and how to fix it. Neither string contains payload data. */
 type Loss = readonly [seen: string, cure: string]
 
-/** Built-in types whose content JSON ignores, even if the object also has properties of its own. */
+/** Built-in types that lose their contents in JSON, even if the object also has own properties. */
 const CURES: ReadonlyMap<string, string> = new Map([
   ['Map', 'convert it with Object.fromEntries()'],
   ['Set', 'convert it with Array.from()'],
@@ -12,8 +12,8 @@ const CURES: ReadonlyMap<string, string> = new Map([
 const BOXED_PRIMITIVES = new Set(['Number', 'String', 'Boolean'])
 
 /**
- * Works like `JSON.stringify`, but throws `InvalidEventError` for a value that would silently become `{}` or `null`, or
- * disappear. `undefined` and functions hold no data, so they are left out as usual.
+ * Works like `JSON.stringify`, but throws `InvalidEventError` for values that would silently disappear or become `{}` or `null`.
+ * `undefined` and functions don't contain data, so they're omitted as usual.
  */
 export function stringifyLosslessly(root: unknown, field: string): string | undefined {
   const paths = new Map<object, string>()
@@ -57,19 +57,19 @@ function findLoss(value: unknown): Loss | undefined {
   return inherited.some(holdsData) ? ['an object whose data is only inherited', 'copy it into a plain object'] : undefined
 }
 
-/** Unlike `instanceof`, this also recognises objects from another realm, such as a test runner's sandbox. */
+/** Unlike `instanceof`, this also recognizes objects from another realm, such as a test runner's sandbox. */
 function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-/** Leaves out the `Object.prototype` of any realm, because what a library adds there is not the data of an object. */
+/** Excludes `Object.prototype` from any realm because properties that libraries add to it aren't the object's data. */
 function inheritedProperties(value: object): readonly PropertyDescriptor[] {
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype === null || Object.hasOwn(prototype, 'isPrototypeOf')) return []
   return [...Object.values(Object.getOwnPropertyDescriptors(prototype)), ...inheritedProperties(prototype)]
 }
 
-/** The methods of a class that was compiled to ES5 are enumerable too, but they are not data. */
+/** Excludes functions because methods are enumerable in classes compiled to ES5. */
 function holdsData({ enumerable, value }: PropertyDescriptor): boolean {
   return enumerable === true && value !== undefined && typeof value !== 'function'
 }

@@ -1,6 +1,6 @@
 import { doorbellState } from '../../core/model/invocation.js'
 
-/** Warns once in each process if the deployment expects a ring after each commit, and nothing in the process can ring. */
+/** Warns once per process if the relay should be invoked after each commit but the process has no doorbell. */
 export function warnOfMissingDoorbell(): void {
   const state = doorbellState()
   if (state.exists || state.isChecked) return

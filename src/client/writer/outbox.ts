@@ -39,10 +39,10 @@ export interface Outbox<Tx> {
   write(tx: Tx, events: readonly NewEvent[]): Promise<readonly string[]>
 }
 
-/** Takes the place of the database for a stub that `recordTransaction` has registered, and returns the events' ids. */
+/** Replaces the database for a stub registered by `recordTransaction`. Returns the event IDs. */
 export type Recorder = (rows: readonly NewEventRow[]) => Promise<readonly string[]>
 
-/** The recorders are global, because a test and its service may load different copies of this module. */
+/** The recorders are global because a test and its service may load different copies of this module. */
 export const RECORDERS = Symbol.for('aurora-outbox-relay.recorders')
 export const globals = globalThis as { [RECORDERS]?: WeakMap<object, Recorder> }
 

@@ -9,7 +9,7 @@ export const maxHeadersBytes = 8_192
 const maxPayloadBytes = 1_000_000
 const binaryPayload = /^\{"base64":"([\w+/]*)=*"\}$/
 
-/** Lists the allowed fields, so that a misspelt `orderingKey` is not silently ignored. */
+/** The allowed fields. Others are rejected so that a misspelled `orderingKey` isn't silently ignored. */
 const fields = {
   eventType: true,
   payload: true,
@@ -105,7 +105,7 @@ function headersText(headers: unknown): string {
   return json
 }
 
-/** Unlike `instanceof`, this also recognises bytes from another realm, such as a test runner's sandbox. */
+/** Unlike `instanceof`, this also recognizes bytes from another realm, such as a test runner's sandbox. */
 export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === '[object Uint8Array]'
 }
@@ -121,7 +121,7 @@ export function payloadText(payload: unknown): string {
         : `payload must not become a bare JSON string, as ${nameOf(payload)} does: put it into an object`,
     )
   }
-  // A binary payload counts by its decoded size, as it does at a destination that decodes it.
+  // Measure binary payloads by their decoded size, as destinations with the `binary` format do.
   const base64 = binaryPayload.exec(json)?.[1]
   const bytes = base64 === undefined ? Buffer.byteLength(json) : Buffer.byteLength(base64, 'base64')
   if (bytes > maxPayloadBytes) {
@@ -162,7 +162,7 @@ function requireJson(json: string): void {
   try {
     JSON.parse(json)
   } catch {
-    // The parser's error is dropped, because it quotes the payload.
+    // Drop the parser's error because it quotes the payload.
     throw new InvalidEventError(
       'payload',
       'payload is a string and must be valid JSON text; to send a plain text, put it into an object',
@@ -170,7 +170,7 @@ function requireJson(json: string): void {
   }
 }
 
-/** UTF-8 has no place for half a surrogate pair, and the database stores UTF-8. */
+/** Rejects unpaired surrogates because the database stores UTF-8, which can't encode them. */
 function requireStorable(field: string, value: string): void {
   if (/\p{Surrogate}/u.test(value)) throw new InvalidEventError(field, `${field} must not contain half of a surrogate pair`)
 }

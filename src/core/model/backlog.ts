@@ -1,7 +1,7 @@
-/** The error code of a destination that an operator has paused. Such a pause lasts until the destination is resumed. */
+/** The error code for a destination paused by an operator. The pause lasts until the destination is resumed. */
 export const pausedByOperator = 'PausedByOperator'
 
-/** The audit log names this actor for the pauses and reroutes of a migration. */
+/** The actor recorded in the audit log when a migration pauses a destination or reroutes events. */
 export const deploymentActor = 'deployment'
 
 /** Returns the state of a paused destination, as `outbox status` and the console show it. */
@@ -9,15 +9,15 @@ export function describePause(actor: string | null): string {
   return actor === deploymentActor ? 'paused by a deployment' : 'paused by an operator'
 }
 
-/** The counts of all backlogs together cover at most this many queued events. Their ages cover all. */
+/** The maximum number of queued events counted across all backlogs. Ages aren't subject to this limit. */
 export const maxCountedEvents = 2_000_000
 
-/** Tells whether the counts have reached their limit, so that each of them is a lower bound. */
+/** Returns whether counting stopped at the limit, in which case all counts are lower bounds. */
 export function areCountsLimited(backlogs: readonly Backlog[]): boolean {
   return countQueuedEvents(backlogs) >= maxCountedEvents
 }
 
-/** The search for the causes of a backlog reads each event several times, so from this many it reads only the oldest. */
+/** At this backlog size, diagnostics examine only the oldest events because they read each event multiple times. */
 export const minDeepEvents = 500_000
 
 export function isDeep(backlogs: readonly Backlog[]): boolean {
@@ -42,7 +42,7 @@ export interface Backlog {
     readonly seconds: number
     /** The code of the last error, or `PausedByOperator`. */
     readonly errorCode: string
-    /** Says why it is paused. */
+    /** The reason for the pause. */
     readonly error: string
   } | null
   /** The age of the oldest due event, or 0 if there is none. Excludes failed and acknowledged events. */

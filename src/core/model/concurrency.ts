@@ -1,8 +1,8 @@
 import type { Clock } from './clock.js'
 
 /**
- * Wakes one waiter, who also resumes after a timeout. Even a wait of 0 ms yields to the event loop, so polling cannot starve it.
- * A signal that is raised while nobody waits ends the next wait immediately.
+ * Wakes a single waiter, which also resumes on timeout. Even a 0 ms wait yields to the event loop so that polling can't starve
+ * it. If the signal is raised without a waiter, the next wait returns immediately.
  */
 export class Signal {
   #raised = false
@@ -26,7 +26,7 @@ export class Signal {
 }
 
 /**
- * Serializes and coalesces calls. All callers that arrive while a call is in flight share the next one, because the current one
+ * Serializes and coalesces calls. All callers that arrive while a call is in flight share the next one because the current one
  * may have started too early to see their work. `call` must not reject.
  */
 export function sharedCall(call: () => Promise<unknown>): () => Promise<void> {

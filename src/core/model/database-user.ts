@@ -5,7 +5,7 @@ export const userRoles = ['relay', 'cleanup', 'monitor', 'canary'] as const
 /** A function that has its own database user. */
 export type UserRole = (typeof userRoles)[number]
 
-/** Holds the credentials of a function's database user. */
+/** The credentials for a function's database user. */
 export interface DatabaseUser {
   readonly role: UserRole
   readonly name: string
@@ -13,12 +13,12 @@ export interface DatabaseUser {
   readonly password: string
 }
 
-/** Describes the database user of a service's own functions, which `DataApiUser` creates. */
+/** The database user that `DataApiUser` creates for a service's functions. */
 export interface ServiceUser {
-  /** The role that holds the privileges. Its name needs no escaping. */
+  /** The role that holds the privileges. The name is safe to use without escaping. */
   readonly role: string
   readonly hasInbox: boolean
-  /** PostgreSQL ends a statement, or a pause within a transaction, after this time. */
+  /** The statement timeout and idle-in-transaction timeout on PostgreSQL. */
   readonly timeoutSeconds: number
 }
 
@@ -32,7 +32,7 @@ export const databaseRoles: Readonly<Record<UserRole, string>> = {
   canary: 'outbox_writer',
 }
 
-/** Maximum length of a generated name. MySQL allows no longer user names. */
+/** The maximum length of a generated name, which is MySQL's limit for usernames. */
 export const MAX_NAME_BYTES = 32
 
 const ALTERNATE = '_2'
@@ -53,7 +53,7 @@ export function userName(installation: string, role: UserRole): string {
 }
 
 /**
- * Returns a name for a function's user whose usual name is taken. It shortens the installation's name as far as it must.
+ * Returns an alternative username for when the default is taken. The installation name is truncated as needed.
  *
  * @example
  * distinctUserName('orders', 'relay', '3fa9c1') // 'orders_relay_3fa9c1'
@@ -63,11 +63,11 @@ export function distinctUserName(installation: string, role: UserRole, suffix: s
   return installation.slice(0, MAX_NAME_BYTES - alternateName(ending).length) + ending
 }
 
-/** Maximum length of an installation's name, so that the longest user name still fits. */
+/** Maximum length of an installation's name so that the longest user name still fits. */
 export const MAX_INSTALLATION_CHARACTERS =
   MAX_NAME_BYTES - Math.max(...userRoles.map((role) => alternateName(userName('', role)).length))
 
-/** The database's password policy has refused a user's password. */
+/** Thrown when a password doesn't satisfy the database's password policy. */
 export class PasswordRefusedError extends SchemaError {
   static override readonly name: string = 'PasswordRefusedError'
 }

@@ -4,25 +4,25 @@ import type { BodyFormat } from './event.js'
 
 const TARGET_PREFIX = 'debezium:'
 
-/** A receipt has this in place of a broker's message id, and operators see it in place of "delivered". */
+/** Stored in receipts instead of a broker message ID, and shown to operators instead of "delivered". */
 export const handedToDebezium = 'handed to Debezium'
 
-/** The connector is lagging once its replication slot holds back this much WAL. */
+/** The connector is considered to be lagging when its replication slot retains this much WAL. */
 export const maxSlotLagBytes = 2 ** 30
 
-/** Holds what the database needs to hand a destination's events to Debezium in the transaction that writes them. */
+/** The settings that let the database hand events to Debezium within the writer's transaction. */
 export interface DebeziumSettings {
   readonly name: string
   readonly topic: string
   readonly format: BodyFormat
-  /** The CloudEvents source. If it is null, the name of the installation applies. */
+  /** The CloudEvents source, or null to use the installation name. */
   readonly source: string | null
   readonly maxBytes: number
-  /** True if the destination has mapped headers, bytes or tombstones, so that only the relay can encode its records. */
+  /** Whether the destination uses mapped headers, binary payloads or tombstones, which only the relay can encode. */
   readonly isShaped?: boolean | undefined
 }
 
-/** Holds a record's key, and the relay's own headers. */
+/** A record's key and built-in headers. */
 interface FeedLabels {
   readonly key?: string | undefined
   readonly contentType?: string | undefined
@@ -31,13 +31,13 @@ interface FeedLabels {
   readonly traceparent?: string | undefined
 }
 
-/** A record of a destination that has mapped headers, bytes or tombstones. Only the relay writes these. */
+/** A record for a destination that uses mapped headers, binary payloads or tombstones. Only the relay writes these. */
 export interface ShapedFeedRecord extends FeedLabels {
   /** Tells the connector the names of the mapped headers, and which headers this record has. */
   readonly shape: string
-  /** A tombstone has no value. */
+  /** The value. Omitted for tombstones. */
   readonly base64?: string | undefined
-  /** The values of the mapped headers by their positions, from 1. One that is null is left out. */
+  /** The mapped header values, keyed by 1-based position. Null values are omitted. */
   readonly headers: Readonly<Record<string, string>>
 }
 
@@ -48,15 +48,16 @@ export type FeedRecord = (FeedLabels & { readonly value: string }) | ShapedFeedR
 export interface ReplicationSlot {
   readonly name: string
   /**
-   * No connector reads an `inactive` slot. PostgreSQL has removed the WAL that a `lost` one needs. An `unpublished` one yields
-   * no records or only some, because the connector's publication does not have every insert into the feed table.
+   * - `inactive`: No connector is reading the slot.
+   * - `lost`: PostgreSQL removed WAL that the slot needs.
+   * - `unpublished`: Records are missed because the publication doesn't cover all inserts into the feed table.
    */
   readonly state: 'active' | 'inactive' | 'lost' | 'missing' | 'unpublished'
   /** The amount of WAL that the connector has not confirmed. */
   readonly lagBytes: number
 }
 
-/** Returns the target that is stored for a destination of type `debezium`. The triggers compare with the same text. */
+/** Returns the stored target for a `debezium` destination. The triggers depend on this format. */
 export function debeziumTarget(topic: string): string {
   return TARGET_PREFIX + topic
 }
@@ -65,7 +66,7 @@ export function usesDebezium({ configured, target }: { readonly configured: bool
   return configured && target?.startsWith(TARGET_PREFIX) === true
 }
 
-/** Returns the word that operators see for an event's status, or for a step of its history. */
+/** Returns the label shown to operators for an event's status or history entry. */
 export function statusLabel(status: string, brokerMessageId: string | null): string {
   return brokerMessageId === handedToDebezium ? handedToDebezium : status
 }

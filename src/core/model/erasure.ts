@@ -47,7 +47,7 @@ export interface ErasureProgress {
   readonly waiting: number
 }
 
-/** What an error calls each field of a selector. */
+/** The names to use for selector fields in error messages. */
 export type SelectorNames = Readonly<Record<keyof ErasureSelector, string>>
 
 const fieldNames: SelectorNames = {
@@ -64,7 +64,7 @@ const MAX_VALUE_CHARS = 255
 const MIN_TEXT_CHARS = 6
 
 /**
- * Checks a selector. An error gives the length of a value but never the value, because errors end up in logs.
+ * Validates a selector. Errors include a value's length but never the value itself because they might be logged.
  *
  * @throws ConfigurationError naming the field
  */
@@ -105,17 +105,17 @@ export function checkSelector(selector: ErasureSelector, names: SelectorNames = 
     )
 }
 
-/** Describes the white space or invisible characters around a selector's value, such as a list with CRLF leaves there. */
+/** Whitespace or invisible characters around a selector value, for example from a file with CRLF line endings. */
 export interface Padding {
   readonly field: string
-  /** A clause that names the field and the first such character, but not the value. */
+  /** A message fragment that includes the field name and the first padding character, but not the value. */
   readonly problem: string
   readonly trimmed: ErasureSelector
 }
 
 const PADDING = /^[\s\p{Cf}]+|[\s\p{Cf}]+$/gu
 
-/** Finds padding in a selector that `checkSelector` has accepted. An erasure takes it as part of the value. */
+/** Finds padding in a validated selector. An erasure treats padding as part of the value. */
 export function findPadding(selector: ErasureSelector, names: SelectorNames = fieldNames): Padding | undefined {
   const trim = (value: string | undefined): string | undefined => value?.replace(PADDING, '')
   for (const [key, field] of Object.entries(names)) {

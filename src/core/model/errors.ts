@@ -1,5 +1,5 @@
 interface CauseOptions {
-  /** The error that led to this one. */
+  /** The underlying error. */
   readonly cause?: unknown
 }
 
@@ -11,7 +11,7 @@ interface CauseOptions {
  * event, are returned instead of thrown.
  */
 export class OutboxError extends Error {
-  /** Each class states its name, because a minifier renames classes and errors are recognised by it. */
+  /** Set explicitly in each class because errors are identified by name and minifiers rename classes. */
   static override readonly name: string = 'OutboxError'
   /** The error code, such as `Configuration` or `InvalidEvent`. */
   readonly code: string

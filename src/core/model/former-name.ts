@@ -1,9 +1,9 @@
-/** The former name of a renamed destination keeps its row, whose target then also says which name has taken its place. */
+/** A renamed destination keeps a row under its old name. Returns that row's target, which records the new name. */
 export function targetOfFormerName(target: string, renamedTo: string): string {
   return `${target} (renamed to ${renamedTo})`
 }
 
-/** Splits a recorded target into the address and, for a former name, the name that has taken its place. */
+/** Splits a stored target into the address and, if the destination was renamed, its new name. */
 export function parseRecordedTarget(recorded: string | null): { readonly target: string | null; readonly renamedTo?: string } {
   const [, target, renamedTo] = /^(.*) \(renamed to (\S+)\)$/.exec(recorded ?? '') ?? []
   return target === undefined || renamedTo === undefined ? { target: recorded } : { target, renamedTo }
@@ -15,7 +15,7 @@ interface Recorded {
   readonly target: string | null
 }
 
-/** Maps each former name to the configured destination that it has become, through any number of renames. */
+/** Maps each former name to its current configured destination, following any number of renames. */
 export function currentNames(destinations: readonly Recorded[]): ReadonlyMap<string, string> {
   const successorOf = (one: Recorded): Recorded | undefined => {
     const { renamedTo } = parseRecordedTarget(one.target)
@@ -31,25 +31,25 @@ export function currentNames(destinations: readonly Recorded[]): ReadonlyMap<str
   )
 }
 
-/** Does the same for the former names that are still configured, which they are until a migration has moved their backlog. */
+/** Like `currentNames`, but only for former names that remain configured because a migration hasn't moved their backlog yet. */
 export function unfinishedRenames(destinations: readonly Recorded[]): ReadonlyMap<string, string> {
   const isConfigured = (former: string): boolean => destinations.some(({ name, configured }) => configured && name === former)
   return new Map([...currentNames(destinations)].filter(([former]) => isConfigured(former)))
 }
 
-/** What `currentNames` returned just before a former name was used again, which ends what its row says about the rename. */
+/** A snapshot of `currentNames` from just before a former name was reused, which overwrites the record of its rename. */
 export interface EarlierRenames {
   readonly untilMs: number
   readonly renames: ReadonlyMap<string, string>
 }
 
-/** A name's receipts belong to the `current` name of its first period that has not ended before them. */
+/** A period in a name's history. A receipt belongs to the `current` destination of the first period that extends to its time. */
 export interface NamePeriod {
   readonly untilMs?: number
   readonly current: string
 }
 
-/** Lists the periods of each name that has been renamed. They and `earlier` are in the order of time. */
+/** Lists the periods for each renamed destination in chronological order. `earlier` must also be in chronological order. */
 export function periodsOfNames(
   destinations: readonly Recorded[],
   earlier: readonly EarlierRenames[],

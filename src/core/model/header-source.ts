@@ -1,4 +1,4 @@
-/** The columns of `events` that can become a header of a message. */
+/** The `events` columns that can be mapped to message headers. */
 export const headerColumns = [
   'id',
   'event_type',

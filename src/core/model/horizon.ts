@@ -1,11 +1,11 @@
-/** Something that keeps the database from removing dead rows, which every claim then has to read past. */
+/** Something that prevents the database from removing dead rows, which slows down every claim. */
 export interface HorizonHolder {
   readonly kind: 'session' | 'prepared-transaction' | 'replication-slot' | 'standby'
-  /** The id of the session or transaction, or the name of the slot or instance. */
+  /** The ID of the session or transaction, or the name of the slot or instance. */
   readonly name: string
   readonly user: string | null
   readonly application: string | null
-  /** The time since its transaction began, if that is known. */
+  /** The age of the transaction, if known. */
   readonly seconds: number | null
   /** The number of transactions that began after its snapshot. Only PostgreSQL reports it. */
   readonly transactions: number | null
@@ -14,5 +14,5 @@ export interface HorizonHolder {
 /** A holder's age is measured in seconds if its start time is known, and otherwise in transactions. */
 export type HorizonAge = Readonly<{ seconds: number; transactions: number }>
 
-/** The monitor and the diagnostics report holders from this age on. */
+/** The minimum age for a holder to be reported by the monitor and diagnostics. */
 export const reportedHorizonAge: HorizonAge = { seconds: 600, transactions: 100_000 }

@@ -1,8 +1,8 @@
 import { ConfigurationError } from './errors.js'
 
 /**
- * Returns the `catch` handler for the import of an optional package, whose error gives the install command. Call `catch` on the
- * `import()` itself, because only then does a bundler accept that the package is missing.
+ * Returns a `catch` handler that explains how to install a missing optional package. Call `catch` directly on the `import()` so
+ * that bundlers allow the package to be missing.
  *
  * @param purpose - what needs the package, for example `A Kafka destination`
  * @param specifier - what to pass to `npm install`

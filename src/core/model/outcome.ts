@@ -1,16 +1,14 @@
 /**
- * Says why a destination rejected a message.
- * - `event`: The event is malformed, too large or has forbidden characters. It can never be sent unchanged.
- * - `busy`: The destination is unavailable: it throttles, does not respond, or says that it is down. The attempt never counts
- *   towards `maxAttempts`.
- * - `unclear`: Any other error, such as an internal error, a missing permission or a missing queue, may affect all events or
- *   only this one.
+ * Why a destination rejected a message.
+ * - `event`: The event is malformed, too large or contains forbidden characters. It can never be sent unchanged.
+ * - `busy`: The destination is throttling, unresponsive or down. The attempt never counts toward `maxAttempts`.
+ * - `unclear`: Any other error (internal error, missing permission or queue). It might affect all events or only this one.
  */
 export type Fault = 'event' | 'busy' | 'unclear'
 
 /**
- * The result for one entry of a request. It is `missing` if the response lists the entry as neither successful nor failed, so
- * that it may or may not have arrived.
+ * The result for one entry in a request. `missing` means that the response doesn't list the entry as successful or failed, so it
+ * might have been delivered.
  */
 export type EntryAnswer =
   | { readonly kind: 'accepted'; readonly messageId: string }
@@ -21,14 +19,16 @@ export type EntryAnswer =
       readonly reason: string
       /** @deprecated It has no effect, because relays judge a destination by what it accepts. */
       readonly destinationUp?: true
-      /** Set with the fault `busy` if the destination says that it gets too much. */
+      /** Set with a `busy` fault if the destination is throttling requests. */
       readonly throttled?: true
-      /** Set if other subscribers may have received the message. Each retry gives them a duplicate, so retries are rare. */
+      /**
+       * Set if some subscribers might have received the message. Retries back off longer because each one sends them a duplicate.
+       */
       readonly partlyDelivered?: true
     }
   | { readonly kind: 'missing' }
 
-/** The message was not written, for example because an earlier one of its ordering key was rejected. */
+/** The message wasn't sent, for example because an earlier message with the same ordering key was rejected. */
 export interface Unsent {
   readonly kind: 'unsent'
 }
@@ -50,9 +50,9 @@ export interface DestinationFault {
   readonly fault: Exclude<Fault, 'event'>
   readonly code: string
   readonly reason: string
-  /** Set with the fault `busy` if the destination says that it gets too much. */
+  /** Set with a `busy` fault if the destination is throttling requests. */
   readonly throttled?: true
-  /** The destination asked for a backoff of this length. It is an integer, which the publisher has bounded. */
+  /** The backoff that the destination requested. The publisher ensures that it's a bounded integer. */
   readonly retryAfterMs?: number
 }
 
@@ -63,9 +63,9 @@ export type Outcome =
   | {
       readonly kind: 'retry'
       readonly delayMs: number
-      /** True if the attempt counts towards `maxAttempts`. */
+      /** True if the attempt counts toward `maxAttempts`. */
       readonly charge: boolean
-      /** Set if this very event has failed, and not a request that it shared. First attempts then take precedence over it. */
+      /** Set if the event itself was rejected, as opposed to a whole batch. First attempts take priority over rejected events. */
       readonly rejected?: true
       readonly throttled?: true
       readonly errorCode: string

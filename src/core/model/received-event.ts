@@ -1,11 +1,11 @@
-/** Names the replay id of a `raw` or `binary` message. On a bus, this name and a colon precede the id in `resources`. */
+/** The replay ID header for `raw` and `binary` messages. On a bus, the ID is sent in `resources` as `outboxReplayId:<id>`. */
 export const REPLAY_ID_HEADER = 'outboxReplayId'
 
 /**
  * The CloudEvent that a consumer receives. Event headers appear as extension attributes. With the `raw` format, the event
  * contains only `id`, `type` and `data`, plus `traceparent` and `replayid` if they're set.
  */
-// oxlint-disable-next-line typescript/no-explicit-any -- as of JSON.parse: who wants more says what it is, or defines the event
+// oxlint-disable-next-line typescript/no-explicit-any -- like JSON.parse; specify Data or use defineEvent for type safety
 export interface ReceivedEvent<Data = any> {
   /** The event ID, which stays the same across retries and replays. */
   readonly id: string

@@ -1,15 +1,15 @@
-// A caller may forget to await a write. Where the commit is ours, it must neither overtake that write nor ignore its failure.
+// A caller might forget to await a write. When we control the commit, it must wait for that write and fail if the write fails.
 import { processWide } from './process-wide.js'
 
 const { watched, failed, effects } = processWide('unfinished-calls', () => ({
   watched: new WeakMap<object, Set<Call<unknown>>>(),
-  /** These calls failed before anybody had awaited them. */
+  /** Calls that failed before being awaited. */
   failed: new WeakSet<object>(),
-  /** For a call that runs the caller's own code, this says whether that code has begun. */
+  /** For each call that runs a user callback, returns whether the callback has started. */
   effects: new WeakMap<object, () => boolean>(),
 }))
 
-/** This promise knows whether anybody has awaited it. */
+/** A promise that tracks whether it was awaited. */
 class Call<Value> extends Promise<Value> {
   static override readonly [Symbol.species] = Promise
   isAwaited = false
@@ -24,8 +24,8 @@ class Call<Value> extends Promise<Value> {
 }
 
 /**
- * Makes the commit of `tx` wait for `work`, if `watchCalls` has been called for it. Once `hasEffectBegun`, the caller's commit
- * may come from within `work`, and would wait for itself. Only a commit after `endOfWork` then waits.
+ * Makes the commit of `tx` wait for `work` if `tx` was passed to `watchCalls`. Once `hasEffectBegun` returns true, the caller
+ * might commit from inside `work`, which would deadlock. From that point, only a commit after `endOfWork` waits.
  */
 export function beforeCommit<Value>(tx: unknown, work: Promise<Value>, hasEffectBegun?: () => boolean): Promise<Value> {
   const calls = watched.get(tx as object)
@@ -37,7 +37,7 @@ export function beforeCommit<Value>(tx: unknown, work: Promise<Value>, hasEffect
         resolve(value)
       },
       (error: unknown) => {
-        // Whoever awaits the call gets its error, and decides about the transaction.
+        // If the caller awaits the call, it receives the error and decides whether to commit.
         if (call.isAwaited) calls.delete(call)
         else failed.add(call)
         reject(error)
@@ -49,13 +49,13 @@ export function beforeCommit<Value>(tx: unknown, work: Promise<Value>, hasEffect
   return call
 }
 
-/** Says that the caller's function has returned, so the next commit of `tx` is our own. */
+/** Records that the caller's function returned, which means that the next commit of `tx` is ours. */
 export function endOfWork(tx: object): void {
   for (const call of watched.get(tx) ?? []) effects.delete(call)
 }
 
 export interface WatchedCalls {
-  /** Waits for the unfinished calls. It throws if one of them fails, or if one has failed that nobody awaited. */
+  /** Waits for unfinished calls. Throws if any of them fails or if an earlier call failed without being awaited. */
   finish(): Promise<void>
   stop(): void
 }
@@ -66,7 +66,7 @@ export function watchCalls(tx: object): WatchedCalls {
   watched.set(tx, calls)
   const finish = async (): Promise<void> => {
     const committing = [...calls].filter((call) => !failed.has(call) && effects.get(call)?.() === true)
-    // This also visits the calls that are added meanwhile.
+    // The loop also visits calls added while it's waiting.
     for (const call of calls) if (!committing.includes(call) && !(failed.has(call) && call.isAwaited)) await call
   }
   let failure: Promise<void> | undefined

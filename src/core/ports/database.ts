@@ -71,7 +71,7 @@ export interface SqlCallOptions {
 
 /** Runs single statements, each in its own transaction. Throws `SqlError`. */
 export interface SqlExecutor {
-  /** Runs one statement, and returns its result. */
+  /** Runs one statement and returns its result. */
   execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
   /** Returns the result of `SELECT version()`, which is cached for the connection. */
   serverVersion(options?: SqlCallOptions): Promise<string>
@@ -99,7 +99,7 @@ export interface CommitProof {
    * - `absent` proves that there was no commit in the last 60 s.
    */
   readonly statement: SqlStatement
-  /** True if the proof is a stored row. Otherwise it is the transaction id, which a restarted server may forget. */
+  /** True if the proof is a stored row. Otherwise it is the transaction ID, which a restarted server may forget. */
   readonly byRow: boolean
 }
 

@@ -9,18 +9,21 @@ export interface Message<Entry = unknown> {
   readonly entry: Entry
 }
 
-/** A refused event can never be sent unchanged: `reason` says why and how to fix it, `code` is for filters. */
+/**
+ * The result of encoding an event. On failure, the event can never be sent unchanged. `reason` describes the problem and the fix,
+ * and `code` is used for filtering.
+ */
 export type Preparation<Entry = unknown> =
   | { readonly ok: true; readonly message: Message<Entry>; readonly droppedHeaders: number }
   | { readonly ok: false; readonly code: string; readonly reason: string }
 
-/** A destination sets its own pace with these. The relay's settings apply to the first two if they are left out. */
+/** Per-destination request limits. The timeout and concurrency default to the relay's settings. */
 export interface Pace {
-  /** The publisher ends each request within this time, and the relay makes its leases long enough for that. */
+  /** The request timeout that the publisher enforces. The relay extends its leases to cover it. */
   readonly requestTimeoutMs?: number | undefined
   /** The maximum number of concurrent requests from one relay. */
   readonly requestsInFlight?: number | undefined
-  /** All relays together send at most this many events a second. It is an integer of at least 1. */
+  /** The maximum number of events per second across all relays. Must be a positive integer. */
   readonly maxPerSecond?: number | undefined
 }
 
@@ -29,22 +32,22 @@ export interface Publisher<Entry = unknown> {
   readonly limits: {
     readonly maxEntries: number
     readonly maxBytes: number
-    /** Names the source of the limit in error messages, for example `its attribute MaximumMessageSize`. */
+    /** The source of the limit for error messages, for example `its attribute MaximumMessageSize`. */
     readonly maxBytesFrom?: string | undefined
-    /** A larger payload is refused without being read. The default is `maxBytes`, for a message that contains its payload. */
+    /** Larger payloads are rejected without being read. Defaults to `maxBytes` because messages usually contain the payload. */
     readonly maxPayloadBytes?: number | undefined
   }
   /**
-   * True if one request may hold several events of an ordering key. The publisher then guarantees that they are written in
-   * order, and none without those before it, even if the request fails or times out.
+   * Whether a request can contain multiple events with the same ordering key. If so, the publisher must write them in order and
+   * without gaps, even if the request fails or times out.
    */
   readonly keepsKeyOrder?: boolean
   readonly pace?: Pace | undefined
-  /** Names the queue, topic or bus in logs. */
+  /** The queue, topic or bus to show in logs. */
   readonly resource?: string | undefined
   /** Encodes and validates an event, without side effects. */
   prepare(event: OutboundEvent): Preparation<Entry>
-  /** Reads the destination's size limit again, so that `limits` and `prepare` follow it. It never throws. */
+  /** Reloads the destination's size limit for `limits` and `prepare`. Never throws. */
   readonly refreshLimit?: (() => Promise<void>) | undefined
   /** Sends one request and classifies the response. Service and network errors are returned, never thrown. */
   publish(messages: readonly Message<Entry>[]): Promise<PublishAnswer>

@@ -1,17 +1,17 @@
 import type { DestinationFault, EntryAnswer, PublishAnswer, Unsent } from '../model/outcome.js'
 import type { Message, Publisher } from '../ports/index.js'
 
-/** The result for one message. It is `unsent` if `mayStart` prevented its request, or an earlier message of its key failed. */
+/** The result for one message. It's `unsent` if `mayStart` returned false or an earlier message with the same key failed. */
 export type MessageAnswer = EntryAnswer | DestinationFault | Unsent
 
 /**
- * Publishes messages in one request. If the whole request is rejected because of its content, it is bisected until the invalid
- * message is alone, so that the others are accepted. The halves are sent in sequence, in at most `2 * messages - 1` requests.
- * Nothing more is sent after a destination fault.
+ * Publishes messages in one request. If the whole request is rejected because of its content, bisects it to isolate the invalid
+ * message and deliver the rest. The halves are sent sequentially, using at most `2 * messages - 1` requests. Sending stops after
+ * a destination fault.
  *
- * @param mayStart - is called before each request, to check that enough of the lease remains
- * @param keys - the ordering key of each message. Once a message is not accepted, later requests leave out its key.
- * @returns one result for each message, in the same order
+ * @param mayStart - called before each request to check that enough of the lease remains
+ * @param keys - each message's ordering key. If a message isn't accepted, later requests skip its key.
+ * @returns one result per message, in the same order
  *
  * @example
  * const answers = await publishBisecting(publisher, messages, () => lease.remainingMs() > requestTimeoutMs)
@@ -58,7 +58,7 @@ function answerAt(answer: PublishAnswer, position: number): MessageAnswer {
   return answer.kind === 'request-fault' ? { kind: 'refused', fault: 'event', code: answer.code, reason: answer.reason } : answer
 }
 
-/** A publisher throws only because of a bug. Bisecting isolates the message that triggers it, so that the others are sent. */
+/** A publisher throws only because of a bug. Bisecting isolates the message that triggers it so that the others are sent. */
 async function publishPart<Entry>(
   publisher: Pick<Publisher<Entry>, 'publish'>,
   part: readonly Message<Entry>[],

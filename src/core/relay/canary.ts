@@ -19,7 +19,7 @@ export interface CanaryOptions {
   readonly installation: string
   /** Names of the destinations to watch. */
   readonly destinations: readonly string[]
-  /** Writes the events through the outbox, all or none. */
+  /** Writes the events to the outbox atomically. */
   readonly write: (events: readonly CanaryEvent[]) => Promise<void>
   readonly clock: Pick<Clock, 'epochMs'>
   readonly telemetry: Telemetry
@@ -90,7 +90,7 @@ interface ReceivedCanary {
   readonly writtenAtMs: number
 }
 
-/** Parses a canary. In the raw format only the envelope has its time, in whole seconds. */
+/** Parses a canary. With the `raw` format, the time comes from the envelope and has one-second precision. */
 function readCanary(event: unknown): ReceivedCanary | null {
   const detail = property(event, 'detail')
   const isCloudEvent = property(detail, 'specversion') !== undefined

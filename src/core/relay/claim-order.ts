@@ -1,13 +1,15 @@
-// The orders in which a relay may send the events of a claim, apart from that of the claim itself, which is by `seq`.
+// Alternative send orders for claimed events. By default, events are sent in `seq` order.
 import type { ClaimedEvent } from '../model/event.js'
 
-/** Holds the events of one ordering key in their order, or one event without a key. */
+/** The ordered events for one key, or a single event without a key. */
 type Run = readonly ClaimedEvent[]
 
 /**
- * A slow destination gets only the first probes before the lease ends, so the most promising ones go first: the newest of each
- * type, and then the newest of the rest. Probes are all of different keys. But an ordinary claim looks like one of probes if it
- * is repeated after a backoff has begun, so each key keeps its order here too.
+ * Puts the most promising probes first because the lease might expire before a slow destination receives them all. The newest
+ * event of each type comes first, followed by the rest from newest to oldest.
+ *
+ * Probes always have distinct keys. However, an ordinary claim looks like a probe claim if it's retried after a backoff starts,
+ * so this still preserves the order within each key.
  */
 export function inProbeOrder(events: readonly ClaimedEvent[]): readonly ClaimedEvent[] {
   const newestOfType = new Set(new Map(events.map((event) => [event.eventType, event])).values())
@@ -17,7 +19,7 @@ export function inProbeOrder(events: readonly ClaimedEvent[]): readonly ClaimedE
     .flat()
 }
 
-/** Reverses the order of the keys, and keeps the order within each key. */
+/** Reverses the order of the keys and keeps the order within each key. */
 export function newestFirst(events: readonly ClaimedEvent[]): readonly ClaimedEvent[] {
   return newestRunsFirst(events).flat()
 }

@@ -2,16 +2,16 @@ import type { Clock } from '../model/clock.js'
 import type { Deadline } from '../model/deadline.js'
 import type { CleanupProgress, OutboxStore, Telemetry } from '../ports/index.js'
 
-/** Relays wait for a batch of discards. On MySQL, its list must also fit into one row of the Data API. */
+/** Keep discard batches small because they block relays. On MySQL, the list must also fit in one Data API row. */
 const MAX_DISCARD_ROWS = 200
 
 export interface CleanupPassOptions {
   readonly store: Pick<OutboxStore, 'cleanupBatch' | 'discardFailed' | 'recordPass'>
-  /** Identifies this pass in its heartbeat. */
+  /** Identifies this run in its heartbeat. */
   readonly id: string
-  /** Events that left all of their queues longer ago than this are deleted. */
+  /** How long to keep events after they leave all of their queues. */
   readonly retentionSeconds: number
-  /** Events that failed longer ago than this are discarded. By default they stay. */
+  /** How long to keep failed events before discarding them. By default, they're kept indefinitely. */
   readonly failedRetentionSeconds?: number | null
   /** Maximum number of events deleted in one transaction. */
   readonly maxRows: number
@@ -24,14 +24,14 @@ export interface CleanupPassOptions {
 }
 
 /**
- * `behind` is true if the pass ran out of time before it had deleted every event that was expired at its start. `discarded`
- * counts failed events, and is present only if they have a retention.
+ * `behind` is true if the run timed out before deleting all events that were expired when it started. `discarded` is the number
+ * of failed events discarded and is present only if `failedRetentionSeconds` is set.
  */
 export type CleanupTotals = Readonly<{ deleted: number; behind: boolean; discarded?: number }>
 
 /**
  * Deletes the events that are past retention when it starts, in batches of `maxRows`, until none is left or the deadline is
- * reached. Concurrent passes are safe, because they delete different rows.
+ * reached. Concurrent passes are safe because they delete different rows.
  *
  * @throws SqlError if the database is unavailable. Earlier batches stay deleted.
  *
@@ -47,7 +47,7 @@ export async function cleanupPass(options: CleanupPassOptions): Promise<CleanupT
   let behind = true
   let from: string | null = null
   while (behind && deadline.remainingMs() > 0) {
-    // This keeps the cutoff in place. Under steady traffic, each call would otherwise find events that have just expired.
+    // Keep the cutoff fixed. Otherwise, under steady traffic, every call would find newly expired events.
     const elapsedSeconds = Math.floor((clock.nowMs() - startedMs) / 1000)
     const batch = { retentionSeconds: retentionSeconds + elapsedSeconds, maxRows, from }
     const progress: CleanupProgress = await store.cleanupBatch(batch, { deadline: hardDeadline })
@@ -61,7 +61,7 @@ export async function cleanupPass(options: CleanupPassOptions): Promise<CleanupT
   return totals
 }
 
-/** Discards the events that failed too long ago. It comes first, so that a large cleanup cannot keep putting it off. */
+/** Discards expired failed events. This runs first so that a large cleanup can't postpone it indefinitely. */
 async function discardFailed(options: CleanupPassOptions): Promise<Pick<CleanupTotals, 'discarded'>> {
   const { store, failedRetentionSeconds = null, maxRows, telemetry, deadline, hardDeadline } = options
   if (failedRetentionSeconds === null) return {}

@@ -3,14 +3,14 @@ import type { ClaimedEvent } from '../model/event.js'
 import type { Outcome } from '../model/outcome.js'
 import type { Report } from '../ports/index.js'
 
-/** An outcome waits this long for others, so that they are settled in one batch. */
+/** How long to buffer outcomes so that they can be settled in one batch. */
 const FLUSH_AFTER_MS = 200
-/** A relay holds at most this many retries for each concurrent request, so a first attempt never waits behind more. */
+/** The maximum number of retries held per concurrent request. This limits how long retries can delay first attempts. */
 const RETRIES_PER_REQUEST = 2
 
-/** Accounts for the events that a relay holds for one destination, from their claim until their outcomes are flushed. */
+/** Tracks the events that a relay holds for one destination, from claiming them to flushing their outcomes. */
 export class HeldEvents {
-  /** These count the events that have no outcome yet. */
+  /** Counters for events without an outcome. */
   #pending = 0
   #pendingBytes = 0
   #pendingSuspects = 0
@@ -24,7 +24,7 @@ export class HeldEvents {
     private readonly limits: { readonly claimRows: number; readonly claimBytes: number },
   ) {}
 
-  /** Counts the events that have no outcome yet. */
+  /** The number of events without an outcome. */
   get pending(): number {
     return this.#pending
   }
@@ -41,7 +41,7 @@ export class HeldEvents {
     return this.#outcomes.length > 0
   }
 
-  /** True if another claim fits. The limit is two claims, so that one is sent while the next is fetched. */
+  /** True if another claim fits. The limit is two claims so that one is sent while the next is fetched. */
   get hasRoom(): boolean {
     const { claimRows, claimBytes } = this.limits
     return this.#pending + this.#outcomes.length < 2 * claimRows && this.#pendingBytes < 2 * claimBytes
@@ -52,7 +52,7 @@ export class HeldEvents {
     return this.clock.nowMs() >= this.#flushAtMs || this.#outcomes.length >= this.limits.claimRows
   }
 
-  /** Returns how many more retries the relay may hold. While they fail, they get a quarter of the requests, as they may hang. */
+  /** Returns how many more retries the relay can hold. Failing retries might hang, so they get only a quarter of the requests. */
   roomForRetries(requestsInFlight: number): number {
     const maxPending = this.#retriesSucceed ? RETRIES_PER_REQUEST * requestsInFlight : Math.ceil(requestsInFlight / 4)
     return Math.max(0, maxPending - this.#pendingRetries)
@@ -66,7 +66,7 @@ export class HeldEvents {
     this.#count(event, -1)
     if (event.attempts > 0 && outcome.kind !== 'unsent') this.#retriesSucceed = outcome.kind === 'delivered'
     if (this.#outcomes.length === 0) this.#flushAtMs = this.clock.nowMs() + FLUSH_AFTER_MS
-    // These suspects are settled at once, so that a crash during the next group does not count against them.
+    // Settle these suspects immediately so that a crash during the next group doesn't count against them.
     if (event.crashes > 0 && !this.hasPendingSuspects) this.#flushAtMs = -Infinity
     this.#outcomes.push([event, outcome])
   }

@@ -1,8 +1,8 @@
 import type { ClaimedEvent } from '../model/event.js'
 
 /**
- * Buffers the unsent events of one destination and keeps each ordering key in order. Only the first undelivered event of a key
- * is ready. The others are blocked until it is delivered, unless they follow it in the same request.
+ * Buffers a destination's unsent events and preserves the order within each key. Only a key's first undelivered event is ready.
+ * Later events are blocked until it's delivered unless they follow it in the same request.
  */
 export class KeyedBuffer {
   #ready: ClaimedEvent[] = []
@@ -30,13 +30,13 @@ export class KeyedBuffer {
       return
     }
     if (event.orderingKey !== null) this.#blocked.set(event.orderingKey, [])
-    // Suspects come in small groups, which must not each wait behind a whole claim.
+    // Suspects arrive in small groups. Put them first so that each group doesn't wait behind a full claim.
     const firstOrdinary = event.crashes > 0 ? this.#ready.findIndex(({ crashes }) => crashes === 0) : -1
     if (firstOrdinary < 0) this.#ready.push(event)
     else this.#ready.splice(firstOrdinary, 0, event)
   }
 
-  /** Removes up to `limit` events for the next request, each of which is the first of its key. */
+  /** Removes up to `limit` events for the next request, at most one per key. */
   next(limit: number): readonly ClaimedEvent[] {
     const end = this.#ready.findIndex((event, index) => index === limit || goesAlone(event))
     return this.#ready.splice(0, end < 0 ? limit : Math.max(1, end))
@@ -50,7 +50,7 @@ export class KeyedBuffer {
     return events
   }
 
-  /** Removes the next event of this event's key, if the two may share a request. */
+  /** Removes the next event with the same key if the two can share a request. */
   nextFollower(previous: ClaimedEvent): ClaimedEvent | undefined {
     const blocked = previous.orderingKey === null ? undefined : this.#blocked.get(previous.orderingKey)
     const follower = blocked?.[0]
@@ -67,7 +67,7 @@ export class KeyedBuffer {
     this.#ready.unshift(...events)
   }
 
-  /** Makes the next event of a key ready, after all its events in flight were delivered. Younger claims wait for it. */
+  /** Unblocks a key's next event after its in-flight events are delivered. The event is placed ahead of newer claims. */
   advanceKey({ orderingKey: key }: ClaimedEvent): void {
     if (key === null) return
     const next = this.#blocked.get(key)?.shift()
@@ -75,7 +75,7 @@ export class KeyedBuffer {
     else this.#ready.unshift(next)
   }
 
-  /** Removes and returns the later events of a key, which must not overtake this undelivered one. */
+  /** Removes and returns later events with the same key so that they aren't sent ahead of this undelivered event. */
   evictKey({ orderingKey: key }: ClaimedEvent): readonly ClaimedEvent[] {
     if (key === null) return []
     const blocked = this.#blocked.get(key) ?? []
@@ -83,7 +83,7 @@ export class KeyedBuffer {
     return blocked
   }
 
-  /** Removes and returns the matching events that are not in flight, and all that are blocked in the same keys. */
+  /** Removes and returns the matching events that aren't in flight, along with all blocked events with the same keys. */
   clear(matches: (event: ClaimedEvent) => boolean = () => true): readonly ClaimedEvent[] {
     const ready = this.#ready.filter(matches)
     this.#ready = this.#ready.filter((event) => !matches(event))
@@ -100,8 +100,8 @@ function isSmall({ payload }: ClaimedEvent): boolean {
 }
 
 /**
- * A retried event goes alone, because it could fail the request for others. So does an event whose payload must be fetched,
- * which limits the large payloads in memory.
+ * Retries are sent individually because they could fail a whole batch. Events with payloads that must be fetched are also sent
+ * individually to limit memory usage.
  */
 function goesAlone({ attempts, payload }: ClaimedEvent): boolean {
   return attempts > 0 || payload === null

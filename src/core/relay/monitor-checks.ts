@@ -1,5 +1,5 @@
-// Events that were handed to Debezium have left the queue, so no backlog shows that they do not arrive. These checks ask and emit
-// nothing unless a destination has the type `debezium`.
+// The monitor's checks. Debezium requires separate checks because events leave the queue when they're handed over, so delivery
+// problems don't cause a backlog. Those checks are skipped unless there's a `debezium` destination.
 
 import type { Backlog } from '../model/backlog.js'
 import type { Deadline } from '../model/deadline.js'
@@ -20,7 +20,7 @@ export async function measureBacklog(options: {
   readonly store: Pick<OutboxStore, 'backlog'>
   readonly telemetry: Telemetry
   readonly deadline: Deadline
-  /** The destinations that have a relay and a backlog alarm. By default these are all that the database has. */
+  /** The destinations that have a relay and a backlog alarm. Defaults to all destinations in the database. */
   readonly deployedDestinations?: readonly string[] | null | undefined
 }): Promise<readonly Backlog[]> {
   const { store, telemetry, deadline } = options
@@ -46,7 +46,7 @@ export async function measureBacklog(options: {
   return backlogs
 }
 
-/** Reports the oldest of whatever keeps dead rows in the queue. It emits nothing while all is well. */
+/** Reports the oldest holder that prevents dead queue rows from being removed, if there is one. */
 export async function checkHorizon(
   store: Pick<OutboxStore, 'horizonHolders'>,
   telemetry: Telemetry,
@@ -60,8 +60,8 @@ export async function checkHorizon(
 }
 
 /**
- * Reports events that are in no queue and have no receipt, which nothing else would notice. Each call examines the newest events
- * and the next page of a scan through all others.
+ * Reports events with neither a queue row nor a receipt, which would otherwise go unnoticed. Each call examines the newest events
+ * and the next page of an incremental scan over the rest.
  */
 export async function checkLostEvents(
   store: Pick<OutboxStore, 'findLostEvents' | 'moveEventScan'>,
@@ -74,8 +74,8 @@ export async function checkLostEvents(
 }
 
 /**
- * Reports the rows of adopted tables that have not become events. It emits nothing while there is none. A broken adoption counts as
- * one row, because only the service's table could tell how many were missed.
+ * Reports any rows in adopted tables that weren't converted to events. A broken adoption counts as one row because finding the
+ * real number would require reading the service's table.
  */
 export async function checkRefusedRows(
   store: Pick<OutboxStore, 'countUnsentRows' | 'findBrokenAdoptions'>,
@@ -104,7 +104,7 @@ export async function checkDebeziumLog({ store, backlogs, telemetry, deadline }:
   for (const problem of problems) telemetry.log('debezium-log-down', { problem })
 }
 
-/** Reports whether the connector reads the log, which only PostgreSQL knows. */
+/** Reports whether the connector is reading the log. Available only on PostgreSQL. */
 export async function checkReplicationSlot({ store, backlogs, telemetry, deadline }: DebeziumCheck): Promise<void> {
   const slot = backlogs.some(usesDebezium) ? await store.replicationSlot({ deadline }) : null
   if (slot === null) return

@@ -17,18 +17,18 @@ export interface RelayPassOptions {
   readonly clock: Clock
   readonly random: Random
   readonly telemetry: Telemetry
-  /** It is undefined if tracing is off, so that a pass then does no work for it. */
+  /** Undefined when tracing is disabled, to avoid any overhead. */
   readonly observer?: AttemptObserver | undefined
-  /** Returns the share of the time since the pass began in which the event loop was working. */
+  /** Returns the event loop utilization since the run started. */
   readonly cpuShare?: (() => number) | undefined
   /** Whether to limit the bytes of large events being sent, for a host with little CPU time and memory. */
   readonly limitsLargeSends?: boolean | undefined
-  /** Identifies this pass in leases and heartbeats. */
+  /** Identifies this run in leases and heartbeats. */
   readonly relay: string
-  /** The pass ends with the requests that are in flight at this deadline. */
+  /** At this deadline, the run finishes its in-flight requests and returns. */
   readonly deadline: Deadline
   /** Nothing can be settled after this deadline. */
   readonly hardDeadline: Deadline
-  /** Ends the pass early. Requests in flight are completed and settled, and all other events are released unsent. */
+  /** Ends the run early. Requests in flight are completed and settled, and all other events are released unsent. */
   readonly stop?: AbortSignal | undefined
 }

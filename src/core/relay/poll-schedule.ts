@@ -17,7 +17,7 @@ export class PollSchedule {
     this.#nextClaimAtMs = eventCount >= BACKLOG_EVENTS ? 0 : startedMs + this.#intervalMs
   }
 
-  /** Puts the next claim off by the longest interval, unless there is a backlog. */
+  /** Delays the next claim by the maximum interval unless there's a backlog. */
   postpone(nowMs: number): void {
     if (this.#nextClaimAtMs > 0) this.#nextClaimAtMs = nowMs + MAX_INTERVAL_MS
   }

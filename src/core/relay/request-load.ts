@@ -2,25 +2,25 @@ import { isThrottled } from '../model/retry-policy.js'
 import type { Pass } from '../ports/index.js'
 import type { AnsweredRequest } from './circuit-breaker.js'
 
-/** The figures describe the requests that began in this time, up to the last one. An older calm would hide a new backlog. */
+/** The statistics cover this window, ending at the last request so that an earlier quiet period can't hide a new backlog. */
 export const LOAD_WINDOW_SECONDS = 10
 
-/** What a relay pass has measured of its requests to one destination. `outbox status` finds the bottleneck from it. */
+/** A run's request statistics for one destination. `outbox status` uses them to find the bottleneck. */
 export interface RequestLoad {
   readonly requestMs: number
   /** The number of request slots. */
   readonly requestsInFlight: number
-  /** The number of ordering keys that it takes to fill all slots with full requests. */
+  /** The number of ordering keys needed to fill all slots with full requests. */
   readonly keysInFlight: number
-  /** The share of the slots' time that requests took, and the share that those took of which nothing was accepted. */
+  /** The percentage of slot time spent on requests. `failingPercent` counts only requests with no accepted events. */
   readonly busyPercent: number
   readonly failingPercent: number
   readonly throttledRequests: number
-  /** The share of the whole pass in which the relay's event loop was working. It is 0 if the host does not measure that. */
+  /** The event loop utilization for the whole run, or 0 if the host doesn't measure it. */
   readonly cpuPercent: number
 }
 
-/** Adds up the time that requests take, for each second in which they began. */
+/** Sums request durations in one-second buckets by start time. */
 export class LoadMeter {
   readonly #seconds = new Map<number, { busyMs: number; failingMs: number; throttled: number }>()
 
@@ -52,12 +52,12 @@ export class LoadMeter {
   }
 }
 
-/** Returns the entries of a pass's totals that hold a load. Each is named `<figure>:<destination>`. */
+/** Converts a load to entries for the run's totals, each named `<figure>:<destination>`. */
 export function loadTotals(destination: string, load: RequestLoad): readonly (readonly [string, number])[] {
   return Object.entries<number>({ ...load }).map(([figure, value]) => [`${figure}:${destination}`, value])
 }
 
-/** Returns null if the pass has sent nothing to this destination, or if its release measured only the latency. */
+/** Returns null if the run didn't send to this destination or was recorded by a release that only measured latency. */
 export function loadOf(totals: NonNullable<Pass['totals']>, destination: string): RequestLoad | null {
   const figures = Object.entries(totals).flatMap(([name, value]) => {
     const figure = name.slice(0, name.indexOf(':'))

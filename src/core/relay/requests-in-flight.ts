@@ -2,9 +2,9 @@ import type { Clock } from '../model/clock.js'
 
 /** The weight of the newest request in the average latency. A plain mean would hide a slowdown behind many fast requests. */
 const LATENCY_WEIGHT = 0.2
-/** A request that takes this much longer than the average is expected to run into its timeout. */
+/** A request that exceeds the average latency by this much is expected to time out. */
 const OVERDUE_MS = 500
-/** This latency is assumed until the first request has ended. */
+/** The latency to assume until the first request completes. */
 const ASSUMED_MS = 50
 
 /** Tracks the requests to one destination, and how long they take. */
@@ -26,12 +26,12 @@ export class RequestsInFlight {
     return this.#averageMs
   }
 
-  /** Estimates how many requests could follow each other in a second. */
+  /** The estimated number of sequential requests per second. */
   get perSecond(): number {
     return 1000 / (this.#averageMs ?? ASSUMED_MS)
   }
 
-  /** Estimates the time until the last request in flight ends. It is 0 if there is none. */
+  /** The estimated time until all in-flight requests complete, or 0 if there are none. */
   get remainingMs(): number {
     const averageMs = this.#averageMs ?? 0
     const agesMs = [...this.#requests].map(({ startedMs }) => this.clock.nowMs() - startedMs)

@@ -5,10 +5,10 @@ import { LoadWatch } from './load-watch.js'
 
 /** A relay that has been behind for this long starts its first helper. */
 const BEHIND_MS = 2000
-/** The minimum time between two helpers, in which the first can show whether it is enough. */
+/** The minimum time between starting helpers, which gives each one a chance to clear the backlog. */
 const START_INTERVAL_MS = 1000
 const START_TIMEOUT_MS = 10_000
-/** A slot stays reserved this long for a helper that never starts, which limits how often a broken one is tried. */
+/** How long a slot remains reserved if its helper never starts. This limits how often a broken helper is invoked. */
 const RESERVATION_MS = 30_000
 /** A helper that has not been behind for this long is no longer needed. */
 const UNNEEDED_MS = 2000
@@ -18,14 +18,14 @@ export interface ScaleOutOptions {
   readonly clock: Clock
   readonly random: Random
   readonly telemetry: Telemetry
-  /** The maximum number of helpers of all relays together. */
+  /** The maximum number of helpers across all relays. */
   readonly maxHelpers: number
-  /** The invocation must have returned by this deadline. */
+  /** The invocation must return by this deadline. */
   readonly deadline: Deadline
 }
 
 /**
- * Runs a relay pass, and starts helpers while it is behind. They start in the background, so a start that fails or hangs neither
+ * Runs a relay pass and starts helpers while it is behind. They start in the background, so a start that fails or hangs neither
  * delays nor fails a delivery.
  *
  * @param startHelper - starts a helper, which calls `runAsHelper` with this reservation
@@ -76,7 +76,7 @@ export async function runAsHelper<Result>(
   { id, reservation }: { readonly id: string; readonly reservation: string },
   pass: (store: OutboxStore, unneeded: AbortSignal) => Promise<Result>,
 ): Promise<Result | null> {
-  // An invocation that Lambda delivers twice may have the same id both times.
+  // Add a UUID because duplicate Lambda invocations can have the same ID.
   const holder = `${id} ${random.uuid()}`
   const hold = (holdMs: number): Promise<boolean> =>
     store.takeSlot({ kind: 'helper', holder, reservation, slots: maxHelpers, holdMs }, { deadline })
@@ -89,7 +89,7 @@ export async function runAsHelper<Result>(
     if (neededAtMs === undefined || load.isBehind) neededAtMs = clock.nowMs()
     else if (clock.nowMs() - neededAtMs >= UNNEEDED_MS) unneeded.abort()
   })
-  // Heartbeats tell whether the scheduled relay works, and how often it runs. Those of helpers would distort both.
+  // Helpers don't record heartbeats, which are meant to show whether and how often the scheduled relay runs.
   const result = await pass({ ...watched, recordPass: () => Promise.resolve() }, unneeded.signal)
   await hold(0)
   return result

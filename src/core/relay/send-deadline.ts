@@ -3,13 +3,13 @@ import { SETTLE_MS } from './claimer.js'
 import type { Dispatcher } from './dispatcher.js'
 import type { RelayPassOptions } from './pass-options.js'
 
-/** A destination goes on past the end of the pass only if it would otherwise be idle for longer than this. */
+/** A destination keeps sending past the run's deadline only if it would otherwise be idle for longer than this. */
 const TOLERATED_IDLE_MS = 500
 
 /**
- * Returns the deadline for starting requests to a destination, which is normally the end of the pass. But a pass cannot return
- * before its slowest request, and a process starts the next pass only then. So a destination goes on for as long as its
- * requests are expected to end before one that is in flight to another destination.
+ * Returns the deadline for starting requests to a destination, which is normally the end of the run. However, the run can't
+ * return until its slowest request completes, and a process can't start the next run before that. To avoid idling, a destination
+ * keeps sending while its requests are expected to finish before another destination's in-flight request.
  */
 export function sendDeadline(
   { deadline, hardDeadline, stop, settings, publishers }: RelayPassOptions,

@@ -1,6 +1,6 @@
-// In the profile `on-demand`, the monitor runs only when a wake-up has been booked for it. Every invocation of the relay books the
-// next minute, and the monitor books again for as long as anything will happen by itself. A wake-up is never moved or cancelled,
-// and its minute is its name, so callers need no coordination. Decision 56 has the reasons.
+// With the `on-demand` profile, the monitor runs only when a wake-up is scheduled. Every relay invocation schedules one for the
+// next minute, and the monitor reschedules itself while it expects more work. Wake-ups are named after their minute and are never
+// moved or canceled, so callers don't need to coordinate. See decision 56.
 
 import type { Backlog } from '../model/backlog.js'
 import type { Clock } from '../model/clock.js'
@@ -8,19 +8,21 @@ import type { Deadline } from '../model/deadline.js'
 import type { OutboxStore, Telemetry } from '../ports/index.js'
 
 const MINUTE_MS = 60_000
-/** A wake-up lies at least this far ahead, so that it is still in the future when the scheduler stores it. */
+/** The minimum lead time, which ensures that a wake-up is still in the future when the scheduler stores it. */
 const LEAD_MS = 10_000
-/** A later tick books what lies further ahead. This is two of the longest ticks, so one of them may be lost. */
+/** Wake-ups beyond this are left to a later scheduled invocation. It's twice the longest interval, so one can be missed. */
 const HORIZON_MS = 48 * 60 * MINUTE_MS
 const RETRY_MS = 2_000
-/** Scheduler refuses a new role for tens of seconds. Other errors get one retry, because a waiting ring holds concurrency. */
+/** Scheduler rejects a new role for tens of seconds. Other errors are retried only once because waiting uses up concurrency. */
 const NEW_ROLE_RETRIES = 25
 const NEW_ROLE_ERROR = /assume the role/
 
-/** Runs the monitor once, at or soon after this whole minute. It also succeeds if that minute is booked already. */
+/** Schedules one monitor run at or shortly after the given minute. Also succeeds if that minute is already scheduled. */
 export type WakeUpScheduler = (epochMs: number) => Promise<void>
 
-/** Books the first possible minute from `fromEpochMs` on. It never rejects, and returns whether it has succeeded. */
+/**
+ * Schedules a wake-up for the first possible minute at or after `fromEpochMs`. Returns whether it succeeded and never rejects.
+ */
 export type Book = (fromEpochMs: number, deadline: Deadline) => Promise<boolean>
 
 export function createBooker(schedule: WakeUpScheduler, clock: Clock, telemetry: Telemetry): Book {
@@ -31,7 +33,7 @@ export function createBooker(schedule: WakeUpScheduler, clock: Clock, telemetry:
       try {
         if (minuteMs !== bookedMs) await schedule(minuteMs)
         bookedMs = minuteMs
-        // If that minute has begun, its wake-up may have fired already, or may never fire.
+        // If that minute already started, schedule another. Its wake-up might have fired already or might never fire.
         if (clock.epochMs() < minuteMs) return true
       } catch (error) {
         const retries = NEW_ROLE_ERROR.test(String(error)) ? NEW_ROLE_RETRIES : 1
@@ -46,7 +48,7 @@ export function createBooker(schedule: WakeUpScheduler, clock: Clock, telemetry:
   }
 }
 
-/** Runs an invocation of the relay. The booking begins first, so that it survives a crash and a database that is down. */
+/** Runs a relay invocation. Starts scheduling the wake-up first so that it survives a crash or a database outage. */
 export function withWakeUp<Result>(book: Book, deadline: Deadline, work: () => Promise<Result>): Promise<Result> {
   const booking = book(0, deadline)
   return work().finally(() => booking)
@@ -57,28 +59,28 @@ export interface WatchOptions {
   readonly measure: () => Promise<readonly Backlog[]>
   /** Invokes the relay. It never rejects. */
   readonly ring: () => Promise<void>
-  /** The threshold of the alarms on ages. */
+  /** The threshold for the age alarms. */
   readonly alarmAgeMs: number
   readonly clock: Clock
   readonly deadline: Deadline
 }
 
-/** Rings the relay if it has work, and measures the backlog. Returns when the monitor must run again, or null for never. */
+/** Invokes the relay if there's work and measures the backlog. Returns the time of the next monitor run, or null for none. */
 export async function watch({ store, measure, ring, alarmAgeMs, clock, deadline }: WatchOptions): Promise<number | null> {
-  // This comes first. If a relay changes what is measured next, it had work, and so another measurement follows.
+  // Check for work before measuring. If a relay changes the backlog later, we'll have seen its work and will measure again.
   const workMs = (await store.nextWorkMs({ deadline })) ?? Infinity
   const workAtMs = clock.epochMs() + workMs
   if (workMs === 0) await ring()
-  // An event that no relay can take must be measured once more, when it is old enough for its alarm.
+  // Events that no relay can claim must be measured again when they're old enough to trigger the alarm.
   const agesMs = (await measure()).map(({ ageSeconds }) => ageSeconds * 1000).filter((ageMs) => ageMs > 0 && ageMs <= alarmAgeMs)
   const nextMs = Math.min(workAtMs, clock.epochMs() + alarmAgeMs - Math.max(...agesMs) + 1)
   return nextMs - clock.epochMs() <= HORIZON_MS ? nextMs : null
 }
 
 /**
- * Runs an invocation of the monitor, and books the wake-up that it asks for. After a failure it books the next minute.
+ * Runs a monitor invocation and schedules the wake-up that it returns. On failure, schedules one for the next minute.
  *
- * @throws if the work or the booking fails, so that Lambda retries the invocation.
+ * @throws if the work or the scheduling fails, which makes Lambda retry the invocation.
  */
 export async function withNextWakeUp(
   { book, telemetry }: { readonly book: Book; readonly telemetry: Telemetry },

@@ -9,7 +9,7 @@ const requestTimeoutMs = 50_000
 export type RdsDataClientOptions = Pick<RDSDataClientConfig, 'endpoint' | 'region' | 'credentials'>
 
 /**
- * Creates a client without the SDK's retries, which would resend a statement whose outcome is unknown. Services get the variant in
+ * Creates a client with SDK retries disabled because they could resend a statement that already ran. For the public variant, see
  * `src/client/drivers/data-api-client.ts`.
  */
 export function createRdsDataClient(options: RdsDataClientOptions = {}): RDSDataClient {
@@ -20,7 +20,7 @@ export function createRdsDataClient(options: RdsDataClientOptions = {}): RDSData
   })
 }
 
-/** Throws `ConfigurationError` if the client has the SDK's retries enabled, or cannot send the commands of our SDK. */
+/** Throws `ConfigurationError` if the client has SDK retries enabled or is incompatible with our SDK version. */
 export async function requireUsableClient(client: RDSDataClient): Promise<void> {
   if (isTooOld(client)) {
     throw new ConfigurationError(
@@ -42,14 +42,14 @@ export async function requireUsableClient(client: RDSDataClient): Promise<void> 
   if ((await strategy?.maxAttemptsProvider?.()) !== 1) guardRetries(client)
 }
 
-/** A client of another version may lack these members, and so may a stand-in in a service's tests. */
+/** These members can be missing from mocks and other SDK versions. */
 interface ConfigMembers {
   readonly serviceId?: string
   readonly protocol?: unknown
   retryStrategy?(): Promise<{ maxAttemptsProvider?(): Promise<number> }>
 }
 
-/** A command that has a schema leaves its encoding to the client's protocol, which earlier clients lack. */
+/** Commands with a schema rely on the client's `protocol` for encoding, and older clients don't have one. */
 function isTooOld(client: RDSDataClient): boolean {
   const { serviceId, protocol } = client.config as ConfigMembers
   if (serviceId === undefined || protocol !== undefined) return false

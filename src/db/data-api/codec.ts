@@ -2,7 +2,7 @@ import type { Field, SqlParameter as DataApiParameter, ExecuteStatementCommandOu
 import type { SqlParameter, SqlRow, SqlValue } from '../../core/ports/index.js'
 import { checkParameter, decodeText, undecodable } from '../shared/values.js'
 
-/** Encodes named parameters. Throws `SqlError` (permanent) that names the parameter, never its value. */
+/** Encodes named parameters. Throws a permanent `SqlError` with an invalid parameter's name, but never its value. */
 export function encodeParameters(parameters: Readonly<Record<string, SqlParameter>> = {}): DataApiParameter[] {
   return Object.entries(parameters).map(([name, value]) => ({ name, value: encodeParameter(checkParameter(name, value)) }))
 }
@@ -11,15 +11,15 @@ function encodeParameter(value: SqlParameter): Field {
   if (value === null) return { isNull: true }
   if (typeof value === 'string') return { stringValue: value }
   if (typeof value === 'boolean') return { booleanValue: value }
-  // The SDK types longValue as a number, but writes a bigint digit by digit.
+  // The SDK declares longValue as a number, but it serializes a bigint without losing precision.
   return { longValue: value as number }
 }
 
-/** These are the service's names. A column with a sequence is called by its pseudo type. */
+/** The Data API's type names. Columns backed by a sequence are reported with their serial pseudo-type. */
 const bigintTypes = new Set(['int8', 'bigserial', 'bigint'])
 const numberTypes = new Set(['int2', 'int4', 'smallserial', 'serial', 'int', 'integer', 'mediumint', 'smallint', 'tinyint'])
 
-/** Decodes an answer that was asked for with its metadata and `longReturnType: 'STRING'`. */
+/** Decodes a response. The request must enable result metadata and set `longReturnType: 'STRING'`. */
 export function decodeRows(answer: Pick<ExecuteStatementCommandOutput, 'records' | 'columnMetadata'>): SqlRow[] {
   const columns = (answer.columnMetadata ?? []).map((column) => ({
     name: column.label ?? column.name ?? '',
@@ -47,7 +47,7 @@ function decodeField(field: Field, column: { readonly name: string; readonly typ
     return numberTypes.has(column.type) ? Number(field.stringValue) : field.stringValue
   }
   if (field.longValue !== undefined) {
-    // a larger one has lost digits in the SDK's JSON parser already
+    // The SDK's JSON parser has already lost precision on larger values.
     if (!Number.isSafeInteger(field.longValue))
       throw undecodable(`column "${column.name}"`, 'is an integer beyond 2^53 sent as a number')
     return isBigint ? BigInt(field.longValue) : field.longValue

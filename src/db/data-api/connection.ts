@@ -12,23 +12,23 @@ import { mayCommitInParts, returnsChangedRows } from './statement-kind.js'
 import { type CommonDatabaseOptions, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, transientFailures, type Sent } from '../shared/retry.js'
 
-/** This exceeds the SDK's request timeout of 50 s, which does not cover a response whose body stalls. */
+/** Longer than the SDK's 50 s request timeout, which doesn't cover a stalled response body. */
 const attemptTimeoutMs = 55_000
 
 interface CallPolicy {
   /** The call is retried after these kinds of failure. */
   readonly retryOn: readonly SqlFailureKind[]
   readonly deadline: Deadline | undefined
-  /** True if the call may have had an effect although the server reports an error. */
+  /** Whether the call can have an effect even if the server reports an error. */
   readonly commitsInParts?: boolean
 }
 
-/** Sends calls with retries to one cluster and database, as the user of one secret. */
+/** Sends calls with retries to one cluster and database using the credentials in one secret. */
 export interface Connection {
   readonly client: RDSDataClient
   readonly clock: Clock
   readonly random: Random
-  /** Returns a command's input, which has these members and the ARNs. */
+  /** Builds a command input by adding the ARNs to `members`. */
   readonly inputWith: <Members>(members: Members) => Members & Pick<Target, 'resourceArn' | 'secretArn'>
   readonly database: string
   send<Answer>(call: (abortSignal: AbortSignal) => Promise<Answer>, policy: CallPolicy): Promise<Sent<Answer>>
@@ -37,7 +37,7 @@ export interface Connection {
   serverVersion(options?: SqlCallOptions): Promise<string>
 }
 
-/** May add to the message of a statement's error. It never throws. */
+/** A hook that can add advice to a failed statement's error message. Must not throw. */
 export type ExplainFailure = (error: unknown, sql: string, connection: Connection) => Promise<void>
 
 interface ConnectionOptions extends CommonDatabaseOptions {
@@ -92,7 +92,7 @@ export function connect(
       )
       const rows = decodeRows(answer)
       const counted = answer.numberOfRecordsUpdated ?? 0
-      // The service counts nothing if a statement returns rows. Any other count is its own, whatever the text suggests.
+      // The Data API reports 0 updated rows when a statement returns rows. Trust any nonzero count, regardless of the SQL.
       const isUncounted = counted === 0 && rows.length > 0 && (await returnsChangedRows(statement.sql, () => isMysql(policy)))
       return { rows, updatedRows: isUncounted ? rows.length : counted, repeated }
     } catch (error) {
@@ -115,7 +115,7 @@ export function connect(
     return version
   }
 
-  /** The statement has run already, so this must not fail it. */
+  /** Ignores errors because the statement already ran. */
   const isMysql = async (options: SqlCallOptions) => /^\d/.test(await serverVersion(options).catch(() => ''))
 
   const connection: Connection = { client, clock, random, inputWith, database, send, execute, serverVersion }

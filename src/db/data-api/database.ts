@@ -44,8 +44,8 @@ export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
 export interface DataApiDatabase extends SqlDatabase {
   /** Runs a single statement in its own transaction. The `Row` type isn't validated at runtime. */
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
-  // A stub with fixed rows fits only overloads, and gets the types of its parameters only if their type parameters are the same.
-  // `ReturnType` reads the last overload, with `unknown` for `Row`.
+  // This second overload lets users write stubs that return fixed rows. A stub's parameter types are inferred only if both
+  // overloads have the same type parameters. `ReturnType` uses the last overload, with `unknown` for `Row`.
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
   /** Starts a transaction that you must commit or roll back yourself. For automatic commits and retries, use `transaction`. */
   begin(options?: SqlCallOptions): Promise<DataApiTransaction>
@@ -67,11 +67,11 @@ export interface DataApiDatabase extends SqlDatabase {
 
 interface ServiceHooks {
   readonly explainFailure?: ExplainFailure
-  /** Follows each commit that may have written events. It must not reject. */
+  /** Called after each commit that might have written events. Must not reject. */
   readonly ring?: (() => Promise<void>) | undefined
 }
 
-/** Connects to the database that the options name. Services get the variant in `src/client/drivers/data-api-database.ts`. */
+/** Connects to the specified database. For the public variant, see `src/client/drivers/data-api-database.ts`. */
 export function createDataApiDatabase(
   options: DataApiDatabaseOptions,
   { explainFailure, ring }: ServiceHooks = {},
@@ -110,7 +110,7 @@ export function createDataApiDatabase(
     },
 
     begin: async (callOptions) => {
-      // A retry is safe: a transaction whose id was lost holds no lock, and times out after 3 idle minutes.
+      // Retrying is safe because an orphaned transaction doesn't hold any locks and times out after 3 idle minutes.
       const command = new BeginTransactionCommand(connection.inputWith({ database }))
       const policy = { retryOn: transientFailures, deadline: callOptions?.deadline }
       const { answer } = await connection.send((abortSignal) => client.send(command, { abortSignal }), policy)

@@ -1,4 +1,4 @@
-// This file imports nothing of the SDK, because it works on the client of a service, in whichever version that has.
+// Don't import the SDK here. This file must work with the service's own client, which can be any version.
 import { processWide } from '../../core/model/process-wide.js'
 
 /** Marks the input of the calls that `createDataApiDatabase` makes, in case the service shares its client with other code. */
@@ -20,18 +20,18 @@ export interface SdkClient {
 
 interface Placement {
   readonly name: string
-  /** A call passes `initialize` once, and the end of `finalizeRequest` in each of the SDK's attempts. */
+  /** `initialize` runs once per call. The end of `finalizeRequest` runs once per SDK attempt. */
   readonly step: 'initialize' | 'finalizeRequest'
 }
 
 /**
- * Adds the middleware that `create` returns, if any, as the last of its step. Returns false and does nothing if `client` is no
- * Data API client, or if any copy of this package has done that before.
+ * Adds the middleware that `create` returns, if any, at the end of its step. Returns false without making changes if `client`
+ * isn't a Data API client or any copy of this package already added the middleware.
  */
 export function addMiddlewareOnce(client: unknown, { name, step }: Placement, create: () => Middleware | undefined): boolean {
   if ((client as Partial<SdkClient> | undefined)?.config?.serviceId !== 'RDS Data') return false
   const sdk = client as SdkClient
-  // A Proxy of a client is another object, but has the same stack.
+  // Track stacks instead of clients because a proxied client is a different object with the same stack.
   const stacks = processWide(`middleware.${name}`, () => new WeakSet())
   if (stacks.has(sdk.middlewareStack)) return false
   const middleware = create()

@@ -1,4 +1,4 @@
-// A service that lacks a permission is told the statement that grants it.
+// Adds the required GRANT statement to a service's permission errors.
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlRow } from '../../core/ports/index.js'
@@ -52,7 +52,7 @@ const lookupSql = {
 
 export const addMissingGrant: ExplainFailure = async (error, sql, connection) => {
   if (!(error instanceof SqlError) || !GENERAL_ADVICE.test(error.message) || sql.includes(' AS grantee')) return
-  // A service's trigger may write the event. On MySQL, it would do so with the privileges of its definer.
+  // On PostgreSQL, the error can come from a service's trigger that writes events. MySQL triggers use their definer's privileges.
   const [, kind, name] = DENIED_ON_POSTGRES.exec(error.message) ?? []
   const unnamed = name === undefined || sql.split(/\W+/).includes(name) ? '' : `${kind} ${name}`
   if (name === undefined && missingGrant(error.message, sql, connection.database) === undefined) return
@@ -71,7 +71,7 @@ export const addMissingGrant: ExplainFailure = async (error, sql, connection) =>
   error.message = error.message.replace(GENERAL_ADVICE, () => `run GRANT ${grant} TO ${grantee}${activation}`)
 }
 
-/** Returns what stands between GRANT and TO, or undefined if the message and the statement do not show it. */
+/** Returns the text between GRANT and TO, or undefined if it can't be determined from the message and statement. */
 function missingGrant(message: string, sql: string, database: string, found: SqlRow = {}): string | undefined {
   if (WRITES_EVENTS.test(sql)) return found['needs_own_role'] === true ? undefined : 'outbox_writer'
   const [inbox] = /["`]\w+["`]\.inbox(_events)?\b/.exec(sql) ?? []
@@ -89,7 +89,7 @@ function missingGrant(message: string, sql: string, database: string, found: Sql
   const allAfter = (keywords: string): readonly (string | undefined)[] =>
     Array.from(sql.matchAll(new RegExp(`\\b(?:${keywords})\\s+${table}`, 'gi')), (match) => match[1])
   const after = (keywords: string): string | undefined => allAfter(keywords)[0]
-  // A table that the statement does not name is reached through a view or a trigger.
+  // If the statement doesn't mention the table, it's accessed through a view or trigger.
   const [written, ...others] = allAfter('INTO|UPDATE|FROM|JOIN|USING')
   // The error omits the schema, so two tables with the same name are ambiguous.
   if (written === undefined || others.some((other) => other !== written)) return undefined

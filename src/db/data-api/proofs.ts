@@ -1,5 +1,5 @@
-// A transaction's events and inbox records show whether it has committed, and on MySQL whether it is still the one that began.
-// A rollback to a savepoint removes them too, so a missing one proves something only if no savepoint can have undone it.
+// A transaction's events and inbox records prove whether it committed and, on MySQL, whether it was silently rolled back. Rolling
+// back to a savepoint can also remove them, so a missing row is conclusive only if no savepoint could have undone it.
 import { SqlError } from '../../core/model/errors.js'
 import type { CommitProof, SqlResult, SqlStatement } from '../../core/ports/index.js'
 import { mayUseSavepoints } from './statement-kind.js'
@@ -8,14 +8,14 @@ const TRANSACTION_IN_PROGRESS = 1568
 
 type Query = (statement: SqlStatement) => Promise<SqlResult>
 
-/** The queries for a commit whose response was lost. Any one of them can prove the commit. */
+/** The queries to run when a commit response is lost. Any one of them can prove the commit. */
 export interface CommitLookups {
   readonly statements: readonly SqlStatement[]
-  /** Whether it proves a rollback if none of them finds its row. */
+  /** Whether finding no rows proves a rollback. */
   readonly isAbsenceProof: boolean
 }
 
-/** A service's wrapper of a transaction passes on only what `proof()` returns, so that statement must lead to the others. */
+/** Keyed by the statement that `proof()` returns because that's all a user's transaction wrapper passes through. */
 const lookupsByProof = new WeakMap<SqlStatement, CommitLookups>()
 
 export const lookupsOf = (proof: SqlStatement): CommitLookups =>
@@ -26,13 +26,13 @@ interface Entry extends CommitProof {
   mayBeUndone: boolean
 }
 
-/** The proofs of one transaction, in the order in which their rows were written. */
+/** A transaction's commit proofs, in the order their rows were written. */
 export class Proofs {
   readonly #entries: Entry[] = []
   #mayHaveSavepoint = false
   #isShared = false
 
-  /** Whether another client knows the transaction's id, and so can send statements that we do not see. */
+  /** Whether another client knows the transaction ID and can send statements that we don't see. */
   get isShared(): boolean {
     return this.#isShared
   }
@@ -63,7 +63,7 @@ export class Proofs {
     return last
   }
 
-  /** Tells whether MySQL has rolled the transaction back since its first proof. A later row may have committed by itself. */
+  /** Returns whether MySQL rolled back the transaction. Checks the first proof because later rows might have autocommitted. */
   async wasRolledBackOnMysql(query: Query): Promise<boolean> {
     const [first] = this.#best()
     if (first === undefined) return false
@@ -82,12 +82,12 @@ export class Proofs {
   }
 }
 
-/** Both questions are needed, because a session whose autocommit is off begins a new transaction after a deadlock. */
+/** Both checks are needed because a session with autocommit disabled starts a new transaction after a deadlock. */
 async function isOpenAfterSavepoint(query: Query): Promise<boolean> {
   const { rows } = await query({ sql: "SHOW SESSION STATUS LIKE 'Com_rollback_to_savepoint'", repeatable: true })
   if (Object.values(rows[0] ?? {}).includes('0')) return false
   try {
-    // MySQL refuses this statement in a transaction, and has no other way to tell a user without privileges that one is open.
+    // MySQL rejects this statement inside a transaction. It's the only way for an unprivileged user to detect an open one.
     await query({ sql: 'SET TRANSACTION READ WRITE', repeatable: true })
     return false
   } catch (error) {

@@ -2,8 +2,8 @@ import { SqlError } from '../../core/model/errors.js'
 import { addMiddlewareOnce, type Middleware, type SdkClient } from './middleware.js'
 
 /**
- * Keeps the SDK from resending a statement of a transaction after a failure that leaves its outcome unknown. Such a transaction
- * can then only roll back. All other retries stay as they are. Returns true if `client` is a Data API client that had no guard.
+ * Prevents the SDK from resending a statement in a transaction after an ambiguous failure. From that point, the transaction can
+ * only roll back. Other retries are unaffected. Returns true if `client` is a Data API client that wasn't already guarded.
  */
 export function guardRetries(client: unknown): client is SdkClient {
   return addMiddlewareOnce(client, { name: 'retry-guard', step: 'finalizeRequest' }, createGuard)
@@ -14,7 +14,7 @@ function createGuard(): Middleware {
   return (next, context) => async (call) => {
     const { transactionId, sql } = call.input
     if (context.commandName === 'RollbackTransactionCommand') inDoubt.delete(transactionId)
-    // This error has no cause, because the SDK retries an error whose cause is transient.
+    // Don't attach a cause because the SDK retries errors with a transient cause.
     if (inDoubt.has(transactionId))
       throw new SqlError('transaction-lost', 'the Data API did not say whether a statement ran: retry the whole transaction', {
         errorName: 'ResponseLost',
@@ -26,7 +26,7 @@ function createGuard(): Middleware {
   }
 }
 
-/** The service has refused the request, for example to throttle, or the request never reached it. */
+/** Returns whether the request was rejected, for example by throttling, or never reached the service. */
 function wasRefused(error: unknown): boolean {
   const { $metadata, syscall } = error as { readonly $metadata?: { readonly httpStatusCode?: number }; readonly syscall?: string }
   const status = $metadata?.httpStatusCode ?? 0

@@ -20,11 +20,11 @@ import { writesEvents } from './writes-events.js'
 
 /** After this timeout the rollback is left to the service, which ends idle transactions after 3 minutes. */
 const rollbackLimitMs = 10_000
-/** The transaction keeps its locks while its session is reset. */
+/** Keep this short because the transaction holds its locks during the session reset. */
 const resetLimitMs = 2_000
 const IN_FAILED_TRANSACTION = '25P02'
 
-/** Commit and rollback are idempotent, because they name their transaction. */
+/** Commits and rollbacks are safe to resend because they specify the transaction ID. */
 const resent: readonly SqlFailureKind[] = ['not-executed', 'ambiguous']
 
 /**
@@ -52,7 +52,7 @@ export interface DataApiTransaction extends SqlTransaction {
    */
   execute<Row = SqlRow>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<NoInfer<Row>>>
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
-  // `DataApiDatabase` has the reason for this overload.
+  // See `DataApiDatabase` for why this overload exists.
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
   /** Returns the error that aborted the transaction, if any. */
   lostBy(): SqlError | undefined
@@ -84,16 +84,16 @@ export const statementOf = (...[statement, more]: StatementCall): [SqlStatement,
     ? [{ sql: statement, parameters: more as Readonly<Record<string, SqlParameter>>, repeatable: false }, undefined]
     : [statement, more]
 
-/** The check is no method of `DataApiTransaction`, because services implement that type in their wrappers and stubs. */
+/** Kept outside `DataApiTransaction` because adding a method would break users' wrappers and stubs. */
 const checksOfJoined = processWide('joined-transactions', () => new WeakMap<DataApiTransaction, () => Promise<unknown>>())
 
-/** Throws if the transaction is aborted and another client began it. That client's commit would report success. */
+/** Throws if a transaction started by another client is aborted. That client's commit would wrongly report success. */
 export async function checkIfJoined(tx: DataApiTransaction): Promise<void> {
   await checksOfJoined.get(tx)?.()
 }
 
 /**
- * Wraps an open transaction. Its calls are serialized, because the service rejects concurrent ones. Any failure except
+ * Wraps an open transaction. Its calls are serialized because the service rejects concurrent ones. Any failure except
  * `not-executed` aborts it: the database may have rolled back, or the statement may still be running.
  */
 export function joinTransaction(
@@ -102,7 +102,7 @@ export function joinTransaction(
   begunBy: 'us' | 'another client',
   ring?: () => Promise<void>,
 ): DataApiTransaction {
-  // The service takes an empty id for none, and commits each statement by itself.
+  // The Data API treats an empty ID as no transaction and autocommits each statement.
   if (typeof transactionId !== 'string' || transactionId === '')
     throw new ConfigurationError(
       'transactionId',
@@ -126,16 +126,16 @@ export function joinTransaction(
 
   const end = async (): Promise<TransactionEnd> => {
     if (state !== 'open' && state !== 'rolling-back') return state === 'committed' ? 'gone' : state
-    // If the rollback fails, a further statement would take locks and keep the service from ending the transaction.
+    // Block further statements even if the rollback fails. They would take locks and reset the idle timeout.
     state = 'rolling-back'
     if (resetSql !== undefined) {
-      // This fails if the service has ended the transaction already, which leaves nothing to do.
+      // Ignore errors. If the Data API already closed the transaction, there's nothing more we can do.
       const policy = { transactionId, retryOn: [], deadline: deadlineAfter(clock, resetLimitMs) }
       await connection.execute({ sql: resetSql, repeatable: true }, policy).catch(() => undefined)
     }
     try {
       const command = new RollbackTransactionCommand(inputWith({ transactionId }))
-      // After an oversized result on MySQL, the service answers every rollback with an internal error.
+      // After an oversized result on MySQL, every rollback returns an internal error, so don't retry those errors.
       const retryOn = lost?.kind === 'oversize' ? failuresWithoutEffect : resent
       const policy = { retryOn, deadline: deadlineAfter(clock, rollbackLimitMs) }
       await connection.send((abortSignal) => client.send(command, { abortSignal }), policy)
@@ -154,7 +154,7 @@ export function joinTransaction(
   const failWith = async (error: unknown): Promise<never> => {
     if (!(error instanceof SqlError) || error.kind === 'not-executed' || error.errorName === 'InvalidParameter') throw error
     lost = error
-    // After a deadlock on MySQL, each further statement of another client would commit by itself.
+    // End the transaction now. After a MySQL deadlock, further statements from another client would autocommit.
     if (error.kind === 'rolled-back' && begunBy === 'us') await end()
     throw error.kind === 'ambiguous' || isNotFound(error) ? lostBy(error, 'the transaction was aborted') : error
   }
@@ -168,8 +168,8 @@ export function joinTransaction(
   }
 
   /**
-   * The service reports a commit even if a statement of another client has aborted the transaction. PostgreSQL then refuses any
-   * statement. MySQL goes on after a deadlock has rolled it back, so there only a row that we wrote shows it.
+   * The Data API reports a successful commit even if another client's statement aborted the transaction. On PostgreSQL, any
+   * statement detects this. MySQL keeps accepting statements after a deadlock, so we look for a row that we wrote.
    */
   const requireNotAborted = async (options?: SqlCallOptions): Promise<void> => {
     const abort = (message: string, sqlState?: string): SqlError =>
@@ -181,7 +181,7 @@ export function joinTransaction(
       if (!usesProofs) await query({ sql: 'SELECT 1 AS alive', repeatable: true })
       if (!usesProofs || !(await proofs.wasRolledBackOnMysql(query))) return
     } catch (error) {
-      // The other client may have committed, which the answer to our commit and the proof will show.
+      // The other client might have committed. Our commit response and the proof will show whether it did.
       if (isNotFound(error)) return
       if ((error as Partial<SqlError>).sqlState !== IN_FAILED_TRANSACTION) return failWith(error)
       throw abort(`nothing was committed, because ${cause}`, IN_FAILED_TRANSACTION)
@@ -206,12 +206,15 @@ export function joinTransaction(
       lost = error
       throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
     } finally {
-      // A commit whose reply was lost may have succeeded, and whoever knows the transaction's id may have written events.
+      // Also invoke the relay after errors because the commit might have succeeded. Any client with the ID might have written
+      // events.
       if (proofs.isShared || hasWrittenEvents) await ring?.()
     }
   }
 
-  /** A commit takes its turn only after the unfinished calls, and a rollback in the caller's `finally` must not overtake it. */
+  /**
+   * A commit is queued only after unfinished calls complete. Wait for it so that a rollback in a `finally` block can't run first.
+   */
   const endInTurn = async (): Promise<TransactionEnd> => {
     if (committing !== undefined) await Promise.allSettled([committing])
     return inTurn(end)
@@ -250,7 +253,7 @@ export function joinTransaction(
   return tx
 }
 
-/** Says whether `tx` has an id. It does not read that of our own transactions, which would make their commit cost another call. */
+/** Returns whether `tx` has an ID. Avoids our own getter because reading it adds a call to the commit. */
 export function hasTransactionId(tx: unknown): boolean {
   const holder = Object(tx) as { readonly transactionId?: unknown }
   if (Object.getOwnPropertyDescriptor(holder, 'transactionId')?.get !== undefined) return true

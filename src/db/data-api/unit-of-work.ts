@@ -78,7 +78,7 @@ async function tryOnce<Value>(
     if (end === 'rolled-back') return { committed: false, retryable: true, error: nothingCommitted(error) }
     const outcome = await lookUp(database, clock, tx.proof(), sentAtMs)
     if (outcome === 'committed') return { committed: true, value }
-    // If the transaction has ended and its row is missing, the row cannot appear later.
+    // Once the transaction is gone, a missing row can't appear later.
     if (outcome === 'aborted' || (outcome === 'no row' && end === 'gone')) {
       return { committed: false, retryable: true, error: nothingCommitted(error) }
     }
@@ -122,7 +122,7 @@ function failedTransiently(tx: DataApiTransaction): boolean {
   return kind === 'rolled-back' || kind === 'transaction-lost' || kind === 'ambiguous'
 }
 
-/** Begins a transaction. An ambiguous failure is harmless here, because nobody can commit a transaction whose id was lost. */
+/** Starts a transaction. An ambiguous failure is harmless here because a transaction can't be committed without its ID. */
 async function begin(database: BeginsTransactions): Promise<DataApiTransaction> {
   try {
     return await database.begin()

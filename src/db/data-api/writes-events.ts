@@ -1,8 +1,8 @@
-/** The table is called `outbox` where the first release installed it. */
+/** The table is named `outbox` in installations from the first release. */
 const WRITE = /\binto\s+[\w"`$]+\.["`]?(?:events|outbox)\b|\.write_events\(/i
 
 /**
- * Tells whether a statement writes events, so that its commit rings the relay. It reads the SQL, because the statement may come
- * from any copy or release of this package, or from the service itself. A table of the same name only costs a needless ring.
+ * Returns whether a statement writes events and should invoke the relay on commit. This inspects the SQL because the statement
+ * can come from any copy or release of this package, or from the service itself. A false match only costs an extra invocation.
  */
 export const writesEvents = (sql: string): boolean => WRITE.test(sql)

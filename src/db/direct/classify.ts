@@ -38,7 +38,7 @@ const SETUP_ADVICE: readonly (readonly [RegExp, string])[] = [
       'If your provider offers none, sslmode=no-verify encrypts without checking who the server is',
   ],
   [/unsupported startup parameter/, 'the pooler refuses the parameter options, so remove it from the URL'],
-  // mysql2 refuses these authentication plugins itself, so the error is not the server's.
+  // These errors come from mysql2, which rejects the authentication plugins on the client side.
   [/mysql_clear_password/, 'add auth=iam to the URL if the user has IAM authentication'],
   [/using unknown plugin/, 'check the user name, and that the user is identified with caching_sha2_password'],
 ]
@@ -53,7 +53,7 @@ export function classifyConnectFailure(thrown: unknown, target: Target): Failure
   const { name, message, codes } = details
   const fail = (classification: Classification, advice?: string): Failure =>
     failure(classification, { ...details, message: `cannot connect to ${url.redacted}: ${message}` }, advice)
-  // The codes stay in the message only, because callers would read them as a missing outbox or a missing role.
+  // Include the codes only in the message because callers would interpret them as a missing outbox or role.
   const refuseDatabase = (advice: string): Failure => ({
     error: new SqlError('permanent', fail(['permanent', 'never'], advice).error.message, { errorName: name }),
     pace: 'never',

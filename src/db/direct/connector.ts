@@ -7,12 +7,12 @@ import { Pool } from './pool.js'
 import { untilAborted } from './timeout.js'
 import { readTlsOptions } from './tls.js'
 
-/** An attempt is cancelled after this time even if its deadline is later, as it is on the Data API. */
+/** The maximum duration of one attempt, regardless of the deadline. Matches the Data API's limit. */
 export const ATTEMPT_TIMEOUT_MS = 45_000
 
 const MAX_CACHED_STATEMENTS = 200
 
-/** Carries the classification of a failed attempt to the code that decides about a retry. */
+/** Passes a failed attempt's classification to the retry logic. */
 class AttemptError extends Error {
   readonly failure: Failure
 
@@ -22,19 +22,19 @@ class AttemptError extends Error {
   }
 }
 
-/** Returns the classification of a connector's error. Any other error, such as a `ConfigurationError`, is thrown again. */
+/** Returns the classification of a connector error. Rethrows other errors, such as `ConfigurationError`. */
 export function failureOf(thrown: unknown): Failure {
   if (thrown instanceof AttemptError) return thrown.failure
   throw thrown
 }
 
-/** A connector makes single attempts on the sessions of a pool. */
+/** Runs queries on pooled sessions, without retries. */
 export interface Connector {
   readonly pool: Pool
   /** Throws `SqlError` if a parameter is missing or invalid. */
   bind(statement: SqlStatement): Promise<Query>
   acquire(signal: AbortSignal): Promise<Session>
-  /** Runs a query. A session that fails is discarded, because it may be left with an open transaction or changed settings. */
+  /** Runs a query. A session that fails is discarded because it may be left with an open transaction or changed settings. */
   run(
     session: Session,
     query: Query,
@@ -89,7 +89,7 @@ export function createConnector(target: Target, loadDriver: () => Promise<Driver
       } catch (thrown) {
         const failure = classifyStatementFailure(thrown, target)
         const mayBeRunning = failure.error.kind === 'ambiguous'
-        // The other connections lead to the same server, and each would cost another failed attempt.
+        // Drop the other connections because they use the same server and each would cost another failed attempt.
         if (mayBeRunning || isReadOnly(thrown)) pool.invalidate()
         pool.discard(session, mayBeRunning && options?.continueAfterTimeout !== true ? 'cancel' : 'log-out')
         throw new AttemptError(failure)

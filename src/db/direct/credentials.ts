@@ -3,9 +3,9 @@ import { parseLogin, type Login } from '../../secrets/login.js'
 import type { DatabaseUrl } from './url.js'
 
 export interface Credentials {
-  /** Says where the credentials come from, for error messages. */
+  /** The source of the credentials, for error messages. */
   readonly source: string
-  /** This is true if a rejected login may succeed with credentials that are read again. */
+  /** Whether reloading the credentials might fix an authentication failure. */
   readonly canChange: boolean
   readonly read: () => Promise<Login>
   /** Clears the cache after a rejected login. */
@@ -13,11 +13,11 @@ export interface Credentials {
 }
 
 /**
- * The credentials cannot be had with this configuration. Calls are retried all the same, because a new IAM policy takes time to
- * propagate.
+ * Thrown when the credentials can't be retrieved with this configuration. Calls are still retried because a new IAM policy takes
+ * time to propagate.
  */
 export class CredentialsRefusedError extends SqlError {
-  // Lambda's failure records carry only this name, by which a restart recognises a database error.
+  // Keep the base name because the restart logic uses it to recognize database errors in Lambda's failure records.
   override name = SqlError.name
 }
 
@@ -58,7 +58,7 @@ async function readSecretLogin(arn: string): Promise<Login> {
 async function signToken({ host, port }: DatabaseUrl, username: string): Promise<string> {
   const { Signer } = await import('@aws-sdk/rds-signer')
   const region = /\.([a-z\d-]+)\.rds\.amazonaws\.com$/.exec(host)?.[1]
-  // A global database's endpoint names no region, so the SDK's default applies.
+  // Global database endpoints don't include a region, so use the SDK default.
   const signer = new Signer({
     hostname: host,
     port,
@@ -75,7 +75,7 @@ function unavailable(problem: string, error: unknown): never {
   throw new (isRefusal(error) ? CredentialsRefusedError : SqlError)('not-executed', `${problem}: ${reason}`, { errorName: name })
 }
 
-/** Tells a mistake, such as a wrong ARN or a missing permission, from an outage of AWS or of the network. */
+/** Distinguishes configuration errors, such as a wrong ARN or missing permission, from AWS or network outages. */
 function isRefusal(error: unknown): boolean {
   const { name, message, $metadata } = error as Error & { readonly $metadata?: { readonly httpStatusCode?: number } }
   if (name === 'CredentialsProviderError' || message === 'Region is missing') return true

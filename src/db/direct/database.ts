@@ -10,15 +10,15 @@ import { plainQuery, type DriverLoaders } from './driver.js'
 import { createTransaction } from './transaction.js'
 import { parseDatabaseUrl } from './url.js'
 
-/** Opens TCP connections to PostgreSQL or MySQL. */
+/** Options for connecting directly to PostgreSQL or MySQL. */
 export interface DirectOptions extends CommonDatabaseOptions {
   readonly kind: 'direct'
   /**
-   * A `postgres://` or `mysql://` URL. Its parameters `sslmode` and `sslrootcert` configure TLS, and `auth=iam` selects IAM
-   * database authentication. It may contain a password, so it must never be printed.
+   * A `postgres://` or `mysql://` URL. The `sslmode` and `sslrootcert` parameters configure TLS, and `auth=iam` enables IAM
+   * database authentication. Never print the URL because it can contain a password.
    */
   readonly url: string
-  /** A secret with `username` and `password`, which replace those of the URL. It is read again when a login fails. */
+  /** A secret with a `username` and `password` that override the URL's credentials. Reloaded when authentication fails. */
   readonly secretArn?: string | undefined
 }
 
@@ -56,7 +56,7 @@ export function openDirect(options: DirectOptions, drivers: DriverLoaders): Data
 
   const begin: DatabaseHandle['begin'] = async (call) => {
     const retryOptions = retrying(transientFailures, call)
-    // The version is read first, because open transactions may hold every connection later.
+    // The version is read first because open transactions may hold every connection later.
     const transactionOptions = { connector, deadlineOf, serverVersion: await serverVersion(retryOptions) }
     const { answer } = await callWithRetries(async (signal) => {
       const session = await connector.acquire(signal)

@@ -4,7 +4,7 @@ import type { ServerErrorCodes } from '../shared/sql-state.js'
 import type { TlsOptions } from './tls.js'
 import type { DatabaseUrl } from './url.js'
 
-/** A statement whose values are checked. One of `values` stands between each two of `pieces`. */
+/** A statement with validated parameters. `pieces` and `values` alternate, as in a template literal. */
 export interface Query {
   readonly pieces: readonly string[]
   readonly values: readonly SqlParameter[]
@@ -20,21 +20,21 @@ export interface SessionOptions {
   readonly currentLogin: () => Promise<Login>
 }
 
-/** A session is one connection. It has no timeouts of its own, and its socket never keeps the process alive. */
+/** A single connection. It doesn't enforce timeouts, and its socket never keeps the process alive. */
 export interface Session {
   connect(): Promise<void>
   query(query: Query): Promise<QueryResult>
   /** Returns false once the connection is known to be broken. */
   isOpen(): boolean
-  /** Stops this session's statement over a second connection, and never that of another session. */
+  /** Cancels this session's statement using a second connection. Must never affect another session. */
   cancel(signal: AbortSignal): Promise<void>
-  /** Logs out, so that the server does not report an aborted connection. */
+  /** Logs out so that the server does not report an aborted connection. */
   end(): Promise<void>
   /** Closes the socket immediately. */
   destroy(): void
 }
 
-/** A driver adapts one client library. */
+/** An adapter for a client library. */
 export interface Driver {
   /** Finds the named parameters of a statement. */
   parse(sql: string): { readonly pieces: readonly string[]; readonly names: readonly string[] }
@@ -62,7 +62,7 @@ export const APPLICATION_NAME = 'outbox-relay'
 export const KEEPALIVE_SECONDS = 30
 
 /**
- * A claim holds its destination locks until the server has sent the rows. The server ends a session that reads nothing for this
- * long, so that a frozen or unreachable relay does not block the others.
+ * The server closes a session that stops reading for this long. A claim holds its destination locks until its rows are sent, so a
+ * frozen or unreachable relay would otherwise block the others.
  */
 export const SEND_TIMEOUT_SECONDS = 15

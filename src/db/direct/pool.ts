@@ -2,11 +2,11 @@ import { SqlError } from '../../core/model/errors.js'
 import { plainQuery, type Session } from './driver.js'
 import { untilAborted, withTimeout } from './timeout.js'
 
-/** A process may claim, settle, read a payload, clean up and monitor at once. The MySQL migrator needs three connections. */
+/** A process can claim, settle, read a payload, clean up and monitor concurrently. MySQL migrations need three connections. */
 export const MAX_CONNECTIONS = 5
 
 const CONNECT_TIMEOUT_MS = 10_000
-/** A connection that was idle for longer is tested before use, because a frozen process misses the end of a connection. */
+/** Connections idle for longer than this are tested before use because a frozen process doesn't notice disconnects. */
 const PING_AFTER_IDLE_MS = 10_000
 const PING_TIMEOUT_MS = 2_000
 const CANCEL_TIMEOUT_MS = 5_000
@@ -44,30 +44,30 @@ export class Pool {
     if (this.#stale.has(session)) {
       this.discard(session)
     } else if (this.#busy.delete(session)) {
-      // The monotonic clock may stand still while the machine is suspended.
+      // Use the wall clock because the monotonic clock can stop while the machine is suspended.
       this.#idle.push({ session, sinceEpochMs: Date.now() })
       this.#returnSlot()
     }
   }
 
-  /** Closes a session in the background. It keeps its slot until then, so that an outage cannot pile up connections. */
+  /** Closes a session in the background. It holds its slot until it's closed so that connections can't pile up in an outage. */
   discard(session: Session, how: 'log-out' | 'cancel' = 'log-out'): void {
     if (this.#busy.delete(session)) void this.#end(session, how).then(() => this.#returnSlot())
   }
 
-  /** Retires all connections. New ones resolve the host name again, and so find the new writer after a failover. */
+  /** Retires all connections. New connections resolve the hostname again to find the new writer after a failover. */
   invalidate(): void {
     for (const session of this.#busy) this.#stale.add(session)
     for (const { session } of this.#idle.splice(0)) void this.#end(session, 'log-out')
   }
 
-  /** Retires all connections, and waits until the idle and the discarded ones are closed. */
+  /** Retires all connections and waits until the idle and the discarded ones are closed. */
   async disconnect(): Promise<void> {
     this.invalidate()
     await Promise.all(this.#closing)
   }
 
-  /** Closes all connections, and cancels their statements. Their callers get an error. */
+  /** Closes all connections and cancels their statements. Their callers get an error. */
   async close(): Promise<void> {
     this.#isClosed = true
     for (const session of this.#busy) void this.#end(session, 'cancel')
@@ -76,7 +76,7 @@ export class Pool {
   }
 
   async #reuse(signal: AbortSignal): Promise<Session | undefined> {
-    // Taking the oldest keeps all connections in use, so that no idle timeout closes one.
+    // Use the oldest connection first so that none of them reaches an idle timeout.
     const idle = this.#idle.shift()
     if (idle === undefined) return undefined
     const { session, sinceEpochMs } = idle
@@ -114,7 +114,7 @@ export class Pool {
     session.destroy()
   }
 
-  /** The socket stays open during a cancellation, because a pooler forwards one only for a connected client. */
+  /** Keeps the socket open while canceling because poolers forward cancel requests only for connected clients. */
   #end(session: Session, how: 'log-out' | 'cancel'): Promise<void> {
     const ending =
       how === 'cancel'

@@ -1,4 +1,4 @@
-/** The caller stopped waiting. The operation itself may go on. */
+/** Thrown when the caller stops waiting. The operation itself might still be running. */
 export class TimeoutError extends Error {
   readonly code = 'TimeoutError'
 
@@ -7,7 +7,7 @@ export class TimeoutError extends Error {
   }
 }
 
-/** Waits for a promise, and throws `TimeoutError` as soon as the signal aborts. */
+/** Waits for a promise and throws `TimeoutError` as soon as the signal aborts. */
 export function untilAborted<Value>(promise: Promise<Value>, signal: AbortSignal, awaited = 'a response'): Promise<Value> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(new TimeoutError(awaited))
@@ -17,7 +17,7 @@ export function untilAborted<Value>(promise: Promise<Value>, signal: AbortSignal
   })
 }
 
-/** Runs `work` for at most `ms`. Unlike `AbortSignal.timeout()`, the timer keeps the process alive meanwhile. */
+/** Waits up to `ms` for `work`. Unlike `AbortSignal.timeout()`, the timer keeps the process alive. */
 export async function withTimeout<Value>(ms: number, work: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
   const controller = new AbortController()
   const timer = setTimeout(() => controller.abort(), ms)

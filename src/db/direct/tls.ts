@@ -6,7 +6,7 @@ import type { DatabaseUrl } from './url.js'
 const LAMBDA_AUTHORITIES = '/var/runtime/ca-cert.pem'
 
 export interface TlsOptions {
-  /** If this is undefined, the certificate authorities of Node.js are trusted. */
+  /** The trusted certificate authorities, or undefined to use the Node.js defaults. */
   readonly ca: string | string[] | undefined
   readonly cert: string | undefined
   readonly key: string | undefined
@@ -14,7 +14,7 @@ export interface TlsOptions {
   readonly verifyIdentity: boolean
 }
 
-/** Returns the TLS options for a new connection. It reads the files each time, so a renewed certificate needs no restart. */
+/** Returns the TLS options for a new connection. Rereads the files so that renewing a certificate doesn't require a restart. */
 export async function readTlsOptions(url: DatabaseUrl): Promise<TlsOptions | undefined> {
   if (url.sslMode === 'disable') return undefined
   return {
@@ -32,7 +32,7 @@ async function readAuthorities(url: DatabaseUrl): Promise<TlsOptions['ca']> {
   // Behind a tunnel or a DNS alias, the host name does not show that the server is on RDS.
   const mayBeRds = /\.rds\.amazonaws\.com\.?$/i.test(url.host) || url.sslMode === 'verify-ca'
   if (!mayBeRds) return undefined
-  // The bundle lacks some regions, and Node.js ignores this variable once a connection has authorities of its own.
+  // The bundle doesn't cover all regions. Read this variable ourselves because Node.js ignores it when `ca` is specified.
   const extra = await readFile(process.env['NODE_EXTRA_CA_CERTS'] ?? LAMBDA_AUTHORITIES, 'utf8').catch(() => [])
   // The bundle includes the Amazon Trust Services roots, which sign the certificates of RDS Proxy.
   return (await import('aws-ssl-profiles')).default.ca.concat(extra)

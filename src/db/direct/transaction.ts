@@ -7,7 +7,7 @@ import { ATTEMPT_TIMEOUT_MS, failureOf, type Connector } from './connector.js'
 import { plainQuery, type Query, type QueryResult, type Session } from './driver.js'
 
 const ROLLBACK_TIMEOUT_MS = 5_000
-/** Node.js fires a longer timer at once. */
+/** Node.js fires timers with longer delays immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 const COMMIT = plainQuery('COMMIT')
 
@@ -17,7 +17,7 @@ interface TransactionOptions {
   readonly serverVersion: string
 }
 
-/** Wraps a session on which a transaction has begun. As on the Data API, any failed statement ends it, also on MySQL. */
+/** Wraps a session with an open transaction. As with the Data API, any failed statement aborts it, even on MySQL. */
 export function createTransaction(
   session: Session,
   { connector, deadlineOf, serverVersion }: TransactionOptions,
@@ -72,7 +72,7 @@ export function createTransaction(
         if (state !== 'open') return
         await send(plainQuery('ROLLBACK'), ROLLBACK_TIMEOUT_MS).catch(() => undefined)
         state = 'rolled-back'
-        // MySQL does not roll back the settings of a session, and the caller may not have reset them.
+        // Discard the session because MySQL doesn't roll back session settings and the caller might not have reset them.
         connector.pool.discard(session)
       }),
   }

@@ -3,7 +3,7 @@ const ENCODING = 'percent-encode special characters in the password (@ as %40, /
 
 export const SEVERAL_HOSTS = "names several hosts; allowed: one host, such as the cluster's writer endpoint or a proxy"
 
-/** The first pattern that matches a text names its mistake. No message quotes the text, because it may contain a password. */
+/** Common mistakes, checked in order. The messages never quote the URL because it might contain a password. */
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^$/, `is empty; allowed: ${FORM}`],
   [/^(export +)?\w+ *= *["']?[\w+:]+:\/\//, 'begins with the name of a variable and "="; give only the URL'],
@@ -32,7 +32,7 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/:\/\/(.*@)?(\[.*\]|[^:/@]*):[^:/@]*([/?][^@]*)?$(?<!:\d+([/?][^@]*)?)/, 'has a port that is not a number, or no "@host"'],
 ]
 
-/** Says why a text is not a database URL. */
+/** Explains why a string isn't a valid database URL. */
 export function describeMistake(text: string): string {
   const found = MISTAKES.find(([pattern]) => pattern.test(text))?.[1]
   return found ?? `is not a valid URL (it is not shown, because it may contain a password); allowed: ${FORM}; ${ENCODING}`

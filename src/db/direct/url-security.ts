@@ -1,19 +1,21 @@
 import { normalize, printable, type UrlParameter, type UrlParameters } from './url-parameters.js'
 
 type SslMode = 'disable' | 'no-verify' | 'verify-ca' | 'verify-full'
-/** `prefer` leaves everything to the default. `require` asks for TLS, and leaves its checks to another parameter or the default. */
+/**
+ * `prefer` uses the default mode. `require` enables TLS and takes the verification level from another parameter or the default.
+ */
 type SslRequest = SslMode | 'prefer' | 'require'
 type Refuse = (problem: string) => never
 
-/** Says how a database URL asks to log in and to encrypt. */
+/** The authentication and TLS settings from a database URL. */
 export interface UrlSecurity {
   readonly auth: 'password' | 'iam'
   readonly sslMode: SslMode
-  /** These are the paths of PEM files. */
+  /** Paths to PEM files. */
   readonly sslFiles: Readonly<Record<'sslrootcert' | 'sslcert' | 'sslkey', string | undefined>>
 }
 
-/** Maps the values of libpq, MySQL, JDBC, Prisma and mysql2 to a request. Only those that say so turn verification off. */
+/** Maps libpq, MySQL, JDBC, Prisma and mysql2 values to a TLS mode. Verification is disabled only on explicit request. */
 const SSL_REQUESTS: readonly (readonly [RegExp, SslRequest])[] = [
   [/^(disabled?|false|0)$/, 'disable'],
   [/^(noverify|acceptinvalidcerts|\{ *"rejectunauthorized" *: *false *\})$/, 'no-verify'],
@@ -22,7 +24,7 @@ const SSL_REQUESTS: readonly (readonly [RegExp, SslRequest])[] = [
   [/^(required?|true|1|\{\})$/, 'require'],
   [/^(prefer|preferred|allow)$/, 'prefer'],
 ]
-/** If these contradict each other, the first one decides. */
+/** Listed in order of precedence. */
 const SSL_MODE_PARAMETERS = ['sslmode', 'sslaccept', 'ssl', 'usessl']
 const SSL_FILE_PARAMETERS = ['sslrootcert', 'sslca', 'sslcert', 'sslkey']
 
@@ -67,7 +69,7 @@ function requestOf({ value }: UrlParameter): SslRequest | undefined {
   return SSL_REQUESTS.find(([pattern]) => pattern.test(normalize(value)))?.[1]
 }
 
-/** Takes only the files that the mode needs, so that the others are reported as ignored. */
+/** Takes only the files that the mode needs so that the others are reported as ignored. */
 function chooseFiles(parameters: UrlParameters, mode: SslMode): UrlSecurity['sslFiles'] {
   const sslkey = mode === 'disable' ? undefined : parameters.take('sslkey')
   const sslcert = sslkey === undefined ? undefined : parameters.take('sslcert')

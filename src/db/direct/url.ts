@@ -5,27 +5,27 @@ import { parseSecurity, type UrlSecurity } from './url-security.js'
 
 type Engine = 'postgres' | 'mysql'
 
-/** A parsed database URL. It is safe to print, because only a function returns the password. */
+/** A parsed database URL. It is safe to print because only a function returns the password. */
 export interface DatabaseUrl extends UrlSecurity {
   readonly engine: Engine
   readonly host: string
   readonly port: number
   /** The path of a Unix socket, which replaces the host and port. */
   readonly socketPath: string | undefined
-  /** This is empty if a MySQL URL names no database. */
+  /** Empty if a MySQL URL doesn't specify a database. */
   readonly database: string
-  /** This is empty if the URL names no user. */
+  /** Empty if the URL doesn't specify a user. */
   readonly user: string
   readonly password: () => string | undefined
-  /** PostgreSQL's startup parameter of that name. */
+  /** PostgreSQL's `options` startup parameter. */
   readonly options: string | undefined
   /** The URL without its password and parameters. */
   readonly redacted: string
-  /** Names the parameters that have no effect. It is undefined if there are none. */
+  /** A warning about ignored parameters, if there are any. */
   readonly warning: string | undefined
 }
 
-/** An "@" after the host, or any "#", does not match: it may belong to a password, whose parts would be printed as other fields. */
+/** Rejects "#" anywhere and "@" after the host. Either could be part of a password, which would leak into other fields. */
 const URL_PATTERN = new RegExp(
   [
     /^(?:jdbc:)?(?<scheme>postgres|postgresql|postgis|pgsql|mysql|mysql2|trilogy)(?:\+\w+)?:\/\//,
@@ -64,7 +64,7 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
   const isSocket = address.startsWith('/')
   if (!isSocket && address.includes(',')) refuse(SEVERAL_HOSTS)
   const port = Number(parameters.take('port') ?? parts['port'] ?? DEFAULT_PORTS[engine])
-  // The value is not shown, because it is the password if the host was left out.
+  // Don't show the value. If the host was omitted, it's the password.
   if (!Number.isInteger(port) || port < 1 || port > 65_535) refuse('has an invalid port; allowed: 1 to 65535')
   const database = decode(parts['database']) || (engine === 'postgres' ? (parameters.take('dbname') ?? '') : '')
   if (database === '' && engine === 'postgres') refuse('has no database; add its name, as in postgres://user@host/orders')
@@ -75,7 +75,7 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
   const password = parameters.take('password') ?? decode(parts['password'])
   const authority = `${user === '' ? '' : `${encodeURIComponent(user)}@`}${isSocket ? encodeURIComponent(address) : address}`
   const security = parseSecurity(parameters, host, refuse)
-  // The MySQL driver always does what this parameter of JDBC allows.
+  // Don't warn about this JDBC parameter because our MySQL driver always allows public key retrieval.
   if (parameters.find('allowpublickeyretrieval')?.value === 'true') parameters.take('allowpublickeyretrieval')
   const options = engine === 'postgres' ? parameters.take('options') : undefined
   return {
@@ -87,7 +87,7 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
     user,
     password: () => (password === '' ? undefined : password),
     ...security,
-    // Libraries that encode a URL like a form write each space as "+".
+    // Libraries that use form encoding write spaces as "+".
     options: options?.startsWith('-c+') === true ? options.replaceAll('+', ' ') : options,
     redacted: `${engine}://${authority}:${port}/${encodeURIComponent(database)}`,
     warning: describeIgnored(parameters.unused(), setting, security),
@@ -104,7 +104,7 @@ function describeIgnored(labels: readonly string[], setting: string, { sslMode }
   return [`${setting} has ${subject} that the outbox ignores: ${labels.join(', ')}`, ...hints].join('. ')
 }
 
-/** Names only the kind of a value, because any part of it may be a password. */
+/** Describes only the value's type because any part of the value could be a password. */
 function kindOf(value: unknown): string {
   if (value === null || value === undefined) return String(value)
   if (value instanceof URL) return 'a URL object'

@@ -7,7 +7,7 @@ import { stringLiteral } from './sql-text.js'
 const TINYINT = 1
 const BIGINT = 8
 
-/** Writes the values as literals, because MySQL cannot prepare every statement and proxies handle plain text best. */
+/** Writes the values as literals because MySQL cannot prepare every statement and proxies handle plain text best. */
 export function encodeQuery({ pieces, values }: Query): string {
   return String.raw({ raw: pieces }, ...values.map((value) => (typeof value === 'string' ? stringLiteral(value) : String(value))))
 }

@@ -4,14 +4,14 @@ import { APPLICATION_NAME, KEEPALIVE_SECONDS, ServerError, type QueryResult, typ
 import { decodeResult } from './codec.js'
 
 export interface Connection {
-  /** Runs a statement once the login is complete, and throws the login's error otherwise. */
+  /** Runs a statement after authentication completes. Throws the authentication error if it fails. */
   query(sql: string): Promise<QueryResult>
   readonly isOpen: () => boolean
   readonly end: () => Promise<void>
   readonly destroy: () => void
 }
 
-/** Starts to connect, over a socket that can be closed whatever state the protocol is in. */
+/** Starts connecting, using our own socket so that we can close it in any protocol state. */
 export function openConnection(library: typeof mysql, options: SessionOptions): Connection {
   const { host, port, socketPath } = options.url
   const socket = connect(socketPath === undefined ? { host, port } : { path: socketPath })
@@ -19,7 +19,7 @@ export function openConnection(library: typeof mysql, options: SessionOptions): 
     .unref()
     .setNoDelay()
     .setKeepAlive(true, KEEPALIVE_SECONDS * 1000)
-  // For an IP address, mysql2 passes no host to TLS. Node.js then checks the certificate against this property, or "localhost".
+  // mysql2 doesn't pass IP addresses to TLS, so Node.js checks the certificate against this property or "localhost".
   Object.assign(socket, { _host: host })
   const client = library.createConnection(clientOptions(options, socket))
   let hasFailed = false
@@ -54,7 +54,7 @@ function clientOptions({ url, tls, login }: SessionOptions, stream: Socket): mys
     password: login.password,
     // Without TLS, MySQL's default authentication encrypts the password with the server's public key.
     ...(tls === undefined ? { allowPublicKeyRetrieval: true } : { ssl: { ...tls } as mysql.SslOptions }),
-    // RDS takes an IAM token as it is, inside TLS.
+    // RDS expects the IAM token in cleartext over TLS.
     ...(url.auth === 'iam' ? { authPlugins: { mysql_clear_password: () => () => Buffer.from(`${login.password}\0`) } } : {}),
     connectAttributes: { program_name: APPLICATION_NAME },
     connectTimeout: 0,

@@ -8,10 +8,10 @@ import { encodeQuery } from './codec.js'
 import { openConnection, type Connection } from './connection.js'
 import { parseSqlText } from './sql-text.js'
 
-/** The server ends the session of a client that has vanished, and releases its locks, after this time instead of eight hours. */
+/** Makes the server close a vanished client's session and release its locks sooner than the default of eight hours. */
 const IDLE_TIMEOUT_SECONDS = 600
 
-/** The character set is repeated here, because a server can be configured to ignore that of the handshake. */
+/** Sets the character set again because a server can be configured to ignore the one in the handshake. */
 const CONFIGURE_SESSION = `SET NAMES utf8mb4,
   autocommit = 1,
   completion_type = 'NO_CHAIN',
@@ -25,14 +25,14 @@ export async function loadDriver(): Promise<Driver> {
   return { parse: parseSqlText, createSession: (options) => createSession(library, options) }
 }
 
-/** Old releases silently skip the check of the host name. The package does not export its version, but 3.6 added this option. */
+/** Old releases silently skip hostname verification. mysql2 doesn't export its version, so check for an option added in 3.6. */
 function isTooOld(library: object): boolean {
   const { ConnectionConfig } = library as { readonly ConnectionConfig?: new (options: object) => object }
   return ConnectionConfig === undefined || !('infileStreamFactory' in new ConnectionConfig({}))
 }
 
 /**
- * A connection id may belong to another session after a failover or behind a proxy. So each session holds a lock with a random
+ * A connection ID may belong to another session after a failover or behind a proxy. So each session holds a lock with a random
  * name, and a cancellation kills the holder of that lock. The lock also keeps a proxy from sharing the session.
  */
 function createSession(library: typeof mysql, options: SessionOptions): Session {

@@ -1,9 +1,9 @@
-/** Strings, quoted names and comments, in which a colon or a semicolon may hide. */
+/** Matches strings, quoted names and comments, where colons and semicolons have no special meaning. */
 const HIDING = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?<comment>--[^\n]*|#[^\n]*|\/\*[^]*?\*\/)/
 const PARAMETER = new RegExp(`${HIDING.source}|:(?<name>\\w+)`, 'g')
 const TOKEN = new RegExp(`${HIDING.source}|\\w+|\\S`, 'g')
 
-/** Finds the named parameters of a statement. One of `names` stands between each two of `pieces`. */
+/** Splits a statement at its named parameters. `pieces` and `names` alternate, as in a template literal. */
 export function parseSqlText(sql: string): { readonly pieces: readonly string[]; readonly names: readonly string[] } {
   const pieces: string[] = []
   const names: string[] = []

@@ -11,7 +11,7 @@ export interface BackendKey {
 }
 
 /**
- * Sends PostgreSQL's CancelRequest, and waits until the server has handled it. Unlike `pg_cancel_backend()`, it includes the
+ * Sends PostgreSQL's CancelRequest and waits until the server has handled it. Unlike `pg_cancel_backend()`, it includes the
  * session's secret key, so it cannot reach another session behind a pooler or after a failover.
  */
 export async function sendCancelRequest(address: NetConnectOpts, key: BackendKey, signal: AbortSignal): Promise<void> {

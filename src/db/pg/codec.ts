@@ -20,7 +20,7 @@ export function encodeQuery({ pieces, values }: Query): QueryConfig<SqlParameter
   return { text: String.raw({ raw: pieces }, ...placeholders), values: [...values], queryMode: 'extended' }
 }
 
-/** Parameters get the types that the Data API gives them, so that a statement means the same on both. */
+/** Casts parameters to the types that the Data API uses so that statements behave the same on both connection types. */
 function castOf(value: SqlParameter): string {
   if (value === null) return ''
   if (typeof value === 'string') return '::text'

@@ -1,11 +1,11 @@
 import { postgresTokens } from '../shared/postgres-tokens.js'
 
 export interface SqlText {
-  /** The statement in pieces: a parameter stands between each two of them. */
+  /** The SQL text, split at each parameter. */
   readonly pieces: readonly string[]
-  /** Names in order of appearance; one that appears twice is there twice. */
+  /** The parameter names in order of appearance, including duplicates. */
   readonly names: readonly string[]
-  /** `$1` and the like outside of literals: nothing is ever bound to them. */
+  /** The first positional placeholder, such as `$1`, outside a literal. These placeholders are never bound. */
   readonly strayPlaceholder: string | undefined
   readonly endsWithSemicolon: boolean
 }

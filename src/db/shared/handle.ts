@@ -31,8 +31,8 @@ export function deadlineOfCall(clock: Clock, own: Deadline | undefined, options:
 }
 
 /**
- * Every kind of connection implements this interface. It sends its calls through `callWithRetries`, classifies the server's
- * errors with `classifyServerError`, and words them with `failureMessage`.
+ * The interface for all connection types. Implementations send calls through `callWithRetries`, classify server errors with
+ * `classifyServerError` and format them with `failureMessage`.
  */
 export interface DatabaseHandle extends SqlDatabase {
   /** Closes the idle database sessions, for example before a Lambda is frozen. It never throws, and the handle stays usable. */

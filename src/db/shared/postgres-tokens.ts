@@ -1,17 +1,18 @@
 /**
- * One token of PostgreSQL's grammar, as far as it matters here: what a colon may hide in (strings with and without
- * backslashes, quoted names, comments, dollar quotes), casts, and names, which swallow a `$` or an `e` inside of them.
+ * Matches one token in a simplified PostgreSQL grammar. It covers everything that can contain a colon (standard and escape
+ * strings, quoted names, comments, dollar quotes and casts). Identifiers are matched whole so that a `$` or `e` inside one
+ * doesn't start a string.
  */
 const TOKEN =
   /(?<skip>[eE]'(?:[^'\\]|\\[^]|'')*'|'[^']*'|(?:"[^"]*")+|::|[A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*)|(?<comment>--[^\n]*|\/\*)|(?<space>\s+)|(?<dollar>\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$)|:(?<name>[A-Za-z_]\w*|\d+)|(?<stray>\$\d+)|[^]/gy
 
 export interface Token {
-  /** Of a string in dollar quotes, this is only the opening quote. */
+  /** For a dollar-quoted string, this is only the opening delimiter. */
   readonly text: string
   readonly start: number
   /** The name, if the token has the form of a parameter. */
   readonly name: string | undefined
-  /** True for `$1` and the like. */
+  /** Whether the token is a positional placeholder, such as `$1`. */
   readonly isPlaceholder: boolean
 }
 

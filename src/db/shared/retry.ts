@@ -8,7 +8,9 @@ const resumingStepMs = 1_000
 /** The four attempts are 0.5-1 s, 1-2 s and 2-4 s apart. */
 const brieflyAttempts = 4
 const brieflyBaseMs = 1_000
-/** A deadlock or one lost connection is over sooner. With the backoff above, a lasting failure is reported within about 3 s. */
+/**
+ * Long enough to ignore a deadlock or one lost connection. With the backoff above, persistent failures are reported in about 3 s.
+ */
 const stalledAfterFailingMs = 1_000
 const stalledAfterSilenceMs = 3_000
 const silence =
@@ -21,11 +23,11 @@ export const failuresWithoutEffect: readonly SqlFailureKind[] = ['not-executed',
 export const transientFailures: readonly SqlFailureKind[] = [...failuresWithoutEffect, 'ambiguous']
 
 /**
- * Says how a failed call is retried.
+ * The retry strategy for a failed call.
  * - `resuming` retries every 1-2 s.
  * - `backoff` retries with exponential backoff from 100 ms.
- * - `briefly` retries only a few times, for an error that is usually permanent but also occurs while a secret is rotated.
- * - `never` does not retry.
+ * - `briefly` retries a few times, for errors that are usually permanent but also occur during secret rotation.
+ * - `never` doesn't retry.
  */
 export type Pace = 'resuming' | 'backoff' | 'briefly' | 'never'
 
@@ -42,7 +44,7 @@ export interface RetryOptions {
   readonly retryOn: readonly SqlFailureKind[]
   /** The signal of an attempt aborts after this time, or at the deadline if that is sooner. */
   readonly attemptTimeoutMs: number
-  /** Translates an error of the connection's client library. */
+  /** Classifies an error from the client library. */
   readonly classify: (thrown: unknown) => Failure
   /** Receives the reason while a call keeps failing or gets no response. */
   readonly onStall?: ((reason: string) => void) | undefined
@@ -56,7 +58,7 @@ export interface Sent<Answer> {
 
 /**
  * Retries a call until it succeeds or the deadline is reached. After an ambiguous attempt, a later failure is thrown as
- * `ambiguous` too, because it does not prove that the earlier attempt had no effect.
+ * `ambiguous` too because it does not prove that the earlier attempt had no effect.
  */
 export async function callWithRetries<Answer>(
   call: (signal: AbortSignal) => Promise<Answer>,
@@ -65,7 +67,7 @@ export async function callWithRetries<Answer>(
   const { clock, random, deadline, retryOn, classify } = options
   const startedMs = clock.nowMs()
   let repeated = false
-  // These are counted separately, so that a password that was rotated during an outage is still read again.
+  // Count these separately so that we still reload a password that was rotated during a long outage.
   let briefFailures = 0
   for (let attempt = 1; ; attempt++) {
     if (deadline.remainingMs() <= 0) throw repeated ? asAmbiguous(deadlineExceeded()) : deadlineExceeded()
@@ -80,7 +82,7 @@ export async function callWithRetries<Answer>(
         (pace !== 'briefly' || briefFailures < brieflyAttempts) &&
         waitMs < deadline.remainingMs()
       if (!shouldRetry) throw repeated ? asAmbiguous(error) : error
-      // A cluster that pauses is meant to resume.
+      // Waiting for a paused cluster to resume is expected, so don't report it as a stall.
       if (pace !== 'resuming' && clock.nowMs() - startedMs >= stalledAfterFailingMs) options.onStall?.(error.message)
       repeated ||= error.kind === 'ambiguous'
       await clock.sleep(waitMs)
@@ -94,7 +96,7 @@ export function deadlineExceeded(): SqlError {
   })
 }
 
-/** Returns the delay before the next attempt, with jitter between half and all of it. */
+/** Returns the delay before the next attempt, jittered to between 50% and 100%. */
 function delayMs(pace: Pace, attempt: number, random: Random): number {
   const jitter = 0.5 + random.next() / 2
   switch (pace) {
@@ -129,7 +131,7 @@ async function withinDeadline<Answer>(
   try {
     return await call(request.signal)
   } finally {
-    // Without a reason, every call would pay for an exception and its stack trace.
+    // Pass a reason to avoid the cost of creating an exception and stack trace on every call.
     answered.abort('answered')
   }
 }

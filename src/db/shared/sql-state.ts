@@ -13,7 +13,7 @@ export type Classification = readonly [SqlFailureKind, Pace]
 const kindByState: Readonly<Record<string, SqlFailureKind>> = {
   '40003': 'ambiguous', // statement completion unknown
   '55P03': 'rolled-back', // lock not available
-  '57014': 'rolled-back', // cancelled, e.g. by statement_timeout
+  '57014': 'rolled-back', // canceled, e.g. by statement_timeout
   '57P01': 'ambiguous', // admin shutdown, possibly after the commit
   '57P02': 'ambiguous',
   '57P03': 'not-executed', // cannot connect now
@@ -30,7 +30,7 @@ const kindByClass: Readonly<Record<string, SqlFailureKind>> = {
   '53': 'rolled-back', // disk, memory
 }
 
-/** MySQL's error numbers take precedence, because many of its errors share a SQLSTATE. */
+/** MySQL's error numbers take precedence because many of its errors share a SQLSTATE. */
 const kindByNumber: Readonly<Record<number, SqlFailureKind>> = {
   1205: 'rolled-back', // lock wait timeout
   1213: 'rolled-back', // deadlock
@@ -46,12 +46,12 @@ export function isAuthenticationFailure({ sqlState }: ServerErrorCodes): boolean
   return sqlState === '28P01' || sqlState === '28000'
 }
 
-/** Says what a server's error means for the statement and how to retry it, on any kind of connection. */
+/** Determines the failure kind and retry strategy for a server error, regardless of the connection type. */
 export function classifyServerError(codes: ServerErrorCodes): Classification {
   const { sqlState = '', errorNumber = 0 } = codes
   const kind = kindByNumber[errorNumber] ?? kindByState[sqlState] ?? kindByClass[sqlState.slice(0, 2)] ?? 'permanent'
   if (kind !== 'permanent') return [kind, kind === 'transaction-lost' ? 'never' : 'backoff']
-  // The password may be in the middle of a rotation, and a migration may be about to grant a function that it has just created.
+  // The password might be mid-rotation, or a migration might be about to grant access to a new function.
   const mayBeTransient = isAuthenticationFailure(codes) || errorNumber === ROUTINE_ACCESS_DENIED
   return [kind, mayBeTransient ? 'briefly' : 'never']
 }

@@ -1,6 +1,5 @@
 import type { Clock, Random } from '../../core/model/clock.js'
 
-/** The process's own clocks. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   epochMs: () => Date.now(),

@@ -1,6 +1,6 @@
 import { SqlError } from '../../core/model/errors.js'
 
-/** Returns a function that runs the calls given to it one after another, whether they succeed or fail. */
+/** Returns a function that runs calls sequentially, continuing after failures. */
 export function createSerializer(): <Result>(call: () => Promise<Result>) => Promise<Result> {
   let last: Promise<unknown> = Promise.resolve()
   return (call) => {

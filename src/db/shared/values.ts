@@ -17,7 +17,7 @@ function refused(name: string, seen: string, allowed: string): SqlError {
   return new SqlError('permanent', `parameter "${name}" is ${seen}; allowed: ${allowed}`, { errorName: 'InvalidParameter' })
 }
 
-/** Rejects invalid bytes and keeps a leading byte order mark, so that decoding never changes a value. */
+/** Rejects invalid bytes and keeps a leading byte order mark so that decoding never changes a value. */
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Decodes a text column that arrived as bytes. */

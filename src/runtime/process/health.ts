@@ -4,12 +4,12 @@ import type { OutboxStore } from '../../core/ports/index.js'
 
 /** A working relay calls the database every second, except while it waits for a request to a destination. */
 const SILENCE_MS = 5000
-/** Every step of a pass has a timeout, so one that is this late will not end. */
+/** Every step has a timeout, so a run that's this far past its deadline is stuck. */
 const STUCK_MS = 60_000
 
-/** Decides whether a relay process is live and ready. The problems that it names are safe to show without authentication. */
+/** Determines a relay process's liveness and readiness. The messages are safe to expose without authentication. */
 export class Health {
-  /** The deadline of the relay pass in flight. */
+  /** The deadline of the relay run in flight. */
   passDeadline: Deadline | undefined
   #answeredAtMs: number | undefined
 
@@ -36,7 +36,7 @@ export class Health {
     }
   }
 
-  /** Returns a problem only if a restart would help, which it does not in an outage. */
+  /** Reports only problems that a restart would fix, which excludes outages. */
   livenessProblem(): string | undefined {
     return (this.passDeadline?.remainingMs() ?? 0) < -STUCK_MS ? 'the relay pass is stuck' : undefined
   }

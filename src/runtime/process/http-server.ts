@@ -15,7 +15,7 @@ export interface HttpServer {
   stop(): Promise<void>
 }
 
-/** Wraps a text in the Prometheus format. */
+/** Returns a response with the Prometheus content type. */
 export function metricsReply(body: string): HttpReply {
   return { status: 200, body, contentType: 'text/plain; version=0.0.4; charset=utf-8' }
 }
@@ -56,8 +56,8 @@ export async function serveHttp(
 }
 
 /**
- * Reads a request's body, or returns undefined if it has more than `maxBytes`. The excess is read and dropped, because a client
- * whose connection closes while it is sending never sees the response.
+ * Reads a request body, or returns undefined if it exceeds `maxBytes`. The excess is read and discarded because the client
+ * wouldn't see the response if we closed the connection mid-upload.
  */
 export async function readBody(incoming: IncomingMessage, maxBytes: number): Promise<Buffer | undefined> {
   const chunks: Buffer[] = []

@@ -22,9 +22,9 @@ import { countWaiting, findObstacles, isWorthWaiting, type Leftovers } from './l
 import type { ProcessTelemetry } from './telemetry.js'
 
 const CLEANUP_TIMEOUT_MS = 300_000
-/** A relay that keeps running reports an unreachable database after this time, and then tries again. */
+/** A long-running relay reports an unreachable database after this time and retries. */
 const CONNECT_TIMEOUT_MS = 10_000
-/** A single run looks this often for events that another relay held. */
+/** With `once`, how often to check for events that another relay was holding. */
 const RECHECK_MS = 1000
 
 export interface ProcessSignals {
@@ -34,7 +34,7 @@ export interface ProcessSignals {
   readonly closed: AbortSignal
 }
 
-/** Runs the jobs on one shared connection pool. As in Lambda, each run checks the schema and has an id and a deadline. */
+/** Runs the jobs on one shared connection pool. As in Lambda, each run checks the schema and has an ID and a deadline. */
 export class ProcessJobs {
   readonly health: Health
   /** The relay holds events only while this is set. */
@@ -43,7 +43,7 @@ export class ProcessJobs {
   readonly #relay: ReturnType<typeof createRelay>
   readonly #tracing: RelayTracing
   readonly #timeoutMs: number
-  /** The time at which a single run began. */
+  /** The start time, if running with `once`. */
   #drainStartedMs: number | undefined
   #leftovers: Leftovers = { backlogs: [], runSeconds: Infinity }
   #obstacles: readonly string[] = []
@@ -68,7 +68,7 @@ export class ProcessJobs {
     return countWaiting(this.#leftovers)
   }
 
-  /** Says what else kept events from being delivered at that measurement. */
+  /** Other reasons for undelivered events at the last measurement. */
   get obstacles(): readonly string[] {
     return this.#obstacles
   }
@@ -79,15 +79,13 @@ export class ProcessJobs {
     return preflightDestinations({ ...settings, source: settings.source ?? settings.installation, store: this.#outbox.store })
   }
 
-  /** Runs one relay pass. Passes must not overlap, or a poison event would crash a pass that holds innocent events too. */
+  /** Runs the relay once. Runs must not overlap, or a crash caused by a poison event would implicate the other run's events. */
   async relay(): Promise<void> {
     await this.#requireSchema(Math.min(CONNECT_TIMEOUT_MS, this.#timeoutMs))
     await this.#pass({ drain: false })
   }
 
-  /**
-   * Delivers what is due. It waits, up to the timeout, for events that another relay holds, because that relay may have crashed.
-   */
+  /** Delivers due events. Waits up to the timeout for events held by another relay, which might have crashed. */
   async drain(): Promise<void> {
     this.#drainStartedMs = systemClock.nowMs()
     await this.#passUntilIdle()
@@ -112,7 +110,7 @@ export class ProcessJobs {
     }
   }
 
-  /** Measures the backlog, and logs each new difference between the configuration and the database. */
+  /** Measures the backlog and logs each new difference between the configuration and the database. */
   async monitor(): Promise<void> {
     const { settings } = this
     const runSeconds = this.#runSeconds()
@@ -122,7 +120,7 @@ export class ProcessJobs {
     })
     const names = Object.keys(settings.destinations)
     const unmigrated = names.filter((name) => !backlogs.some((one) => one.configured && one.destination === name))
-    // The destinations that this file lacks may be its own under their former names, so their events count too.
+    // Destinations missing from this file might be former names of its unmigrated destinations, so include their events.
     this.#leftovers = { runSeconds, backlogs: unmigrated.length > 0 ? backlogs : this.#served(backlogs) }
     const isSlotDown = this.telemetry.measured('ReplicationSlotDown') > 0
     const slot = isSlotDown ? await this.#outbox.store.replicationSlot(this.#newRun(this.#timeoutMs)) : null
@@ -139,14 +137,14 @@ export class ProcessJobs {
     this.#drift = new Set(differences.map((difference) => JSON.stringify(difference)))
   }
 
-  /** Throws the error of a job again, with the statement that grants the roles that the database user lacks. */
+  /** Rethrows a job's error, adding the GRANT statement for any missing roles. */
   explain(error: unknown): Promise<never> {
     const { deadline } = this.#newRun(CONNECT_TIMEOUT_MS)
     const roles = [databaseRoles.relay, databaseRoles.cleanup, databaseRoles.monitor]
     return explainMissingRoles(error, { database: this.#outbox.database, schema: this.settings.schema, deadline }, roles)
   }
 
-  /** Exports the last spans, for at most a second. */
+  /** Exports the remaining spans, waiting up to one second. */
   closeTracing(): Promise<void> {
     return this.#tracing.close()
   }
@@ -155,7 +153,7 @@ export class ProcessJobs {
     return this.#outbox.database.close()
   }
 
-  /** A pass that ends early has found nothing due. */
+  /** Repeats until a run finishes early, which means that nothing is due. */
   async #passUntilIdle(): Promise<void> {
     let endOfPass: Deadline
     do {
@@ -169,12 +167,12 @@ export class ProcessJobs {
     return (systemClock.nowMs() - (this.#drainStartedMs ?? -Infinity)) / 1000
   }
 
-  /** Leaves out the destinations of other relays. */
+  /** Excludes destinations served by other relays. */
   #served(backlogs: readonly Backlog[]): readonly Backlog[] {
     return backlogs.filter(({ configured, destination }) => !configured || Object.hasOwn(this.settings.destinations, destination))
   }
 
-  /** Returns null for a user whose role is not one of ours, and may not read the routes. */
+  /** Returns null if the user has a custom role that can't read the routes. */
   async #readRouting(): Promise<RecordedRouting | null> {
     try {
       return await readRecordedRouting(this.#outbox.database, this.settings.schema, this.#newRun(this.#timeoutMs))
@@ -188,7 +186,7 @@ export class ProcessJobs {
     const { passSeconds, leaseSeconds } = this.settings
     const lastRequestMs = Math.max(leaseSeconds * 1000, longestRequestTimeoutMs(this.settings))
     const run = this.#newRun(passSeconds * 1000 + lastRequestMs + END_OF_PASS_MS)
-    // A pass reports missing destinations only if there are some.
+    // Reset the gauge because a run emits it only when destinations are missing.
     this.telemetry.metric('DestinationsMissing', 0)
     this.health.passDeadline = run.deadline
     this.passInFlight = this.#relay({ ...run, drain, account: undefined })
@@ -200,7 +198,7 @@ export class ProcessJobs {
     }
   }
 
-  /** Also throws if the process is stopping, so that no run starts then. */
+  /** Also throws during shutdown to prevent new runs from starting. */
   async #requireSchema(timeoutMs = this.#timeoutMs): Promise<void> {
     await this.#outbox.requireSchema(unlessStopped(deadlineAfter(systemClock, timeoutMs), this.signals.stop))
     this.signals.stop.throwIfAborted()

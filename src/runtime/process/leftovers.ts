@@ -1,16 +1,16 @@
-// Finds out what a relay process has left undelivered.
+// Determines what a relay process left undelivered.
 import type { Backlog } from '../../core/model/backlog.js'
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { MetricName } from '../../core/ports/index.js'
 
-/** The backlogs that a process is responsible for, at one moment. */
+/** A snapshot of the backlogs that a process is responsible for. */
 export interface Leftovers {
   readonly backlogs: readonly Backlog[]
-  /** A single run should have delivered the events that are older than this. For a process that keeps running it is infinite. */
+  /** With `once`, events older than this should have been delivered. `Infinity` for a long-running process. */
   readonly runSeconds: number
 }
 
-/** Counts the events that were left undelivered. Those that became due during the run are left to the next one. */
+/** Counts undelivered events. Events that became due during the run are left for the next run. */
 export function countWaiting({ backlogs, runSeconds }: Leftovers): number {
   return backlogs.reduce((sum, { configured, paused, due, retrying, ageSeconds }) => {
     if (!configured || paused !== null) return sum + due
@@ -18,7 +18,7 @@ export function countWaiting({ backlogs, runSeconds }: Leftovers): number {
   }, 0)
 }
 
-/** Tells whether overdue events wait for nothing but another relay's lease. */
+/** Returns whether overdue events are blocked only by another relay's lease. */
 export function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
   return backlogs.some(
     ({ configured, paused, ageSeconds, retrying, suspected, blockedKeys }) =>
@@ -26,14 +26,16 @@ export function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
   )
 }
 
-/** These metrics are about events that are in no backlog. Nobody sees the metrics of a single run, so it reports them itself. */
+/**
+ * Metrics for problems that don't appear in a backlog. With `once`, metrics aren't scraped, so the result includes these instead.
+ */
 const OBSTACLES: readonly (readonly [MetricName, string])[] = [
   ['LostEvents', 'events are in no queue and have no record of delivery. See "outbox doctor"'],
   ['RefusedRows', 'rows of an adopted table have not become events. See "outbox status"'],
   ['DebeziumLogDown', 'the records for Debezium do not reach the log of the database. See "outbox status"'],
 ]
 
-/** Explains why events are not delivered although no backlog of the process shows them. */
+/** Lists delivery problems that don't appear in the process's backlogs. */
 export function findObstacles(
   servesNothing: boolean,
   measured: (name: MetricName) => number,

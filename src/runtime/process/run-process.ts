@@ -17,11 +17,11 @@ import { ProcessTelemetry } from './telemetry.js'
 export const DEFAULT_GRACE_SECONDS = 25
 const MONITOR_INTERVAL_MS = 30_000
 const CLEANUP_INTERVAL_MS = 300_000
-/** The delay after a failed relay pass. Database calls have their own backoff. */
+/** The delay after a failed relay run. Database calls have their own backoff. */
 const RETRY_MS = 2000
 const CLOSE_TIMEOUT_MS = 1000
 
-/** Runs the jobs of one outbox until they are done or stopped, and then closes everything that it has opened. */
+/** Runs an outbox's jobs until they finish or are stopped, then releases all resources. */
 export function runProcess(
   connection: DatabaseOptions,
   settings: ProcessSettings,
@@ -36,7 +36,7 @@ async function runJobs(connection: DatabaseOptions, settings: ProcessSettings, o
   const stop = signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal])
   const telemetry = new ProcessTelemetry(settings, options.log)
   const onStall = createStallLogger(telemetry, systemClock)
-  // A relay that keeps running must not give up a settlement early, because its events would be delivered twice.
+  // Don't limit calls in a long-running relay. Abandoning a settlement early would cause duplicate deliveries.
   const maxCallMs = options.once === true ? connection.defaultDeadlineMs : undefined
   const jobs = new ProcessJobs({ ...connection, onStall, maxCallMs }, settings, telemetry, { stop, closed: closed.signal })
   let server: HttpServer | undefined
@@ -48,7 +48,7 @@ async function runJobs(connection: DatabaseOptions, settings: ProcessSettings, o
     if (!stop.aborted) {
       await Promise.race([once(stop, 'abort'), options.once === true ? runOnce(jobs) : runForever(jobs, telemetry, stop)])
     }
-    // Cleanup and monitor hold no events, so only the relay is waited for.
+    // Wait only for the relay because cleanup and the monitor don't hold events.
     if (!(await endsWithin(jobs.passInFlight, graceSeconds * 1000))) {
       const problem = `the relay did not settle its events within the grace period of ${graceSeconds} s`
       throw new OutboxError('ShutdownTimedOut', `${problem}. They are claimed again when their lease expires`)
@@ -85,7 +85,7 @@ async function runOnce(jobs: ProcessJobs): Promise<void> {
   }
 }
 
-/** A mistake at the start ends the process, so that its deployment fails. After that, every failure is logged and retried. */
+/** Throws on configuration errors at startup so that the deployment fails. Later failures are logged and retried. */
 async function runForever(jobs: ProcessJobs, telemetry: ProcessTelemetry, stop: AbortSignal): Promise<void> {
   const isRunning = (): boolean => !stop.aborted
   const repeat = async (job: 'relay' | 'monitor' | 'cleanup', intervalMs: number): Promise<void> => {
@@ -106,12 +106,12 @@ async function runForever(jobs: ProcessJobs, telemetry: ProcessTelemetry, stop: 
 
 function isMistake(error: unknown): boolean {
   if (!(error instanceof SqlError)) return error instanceof ConfigurationError || error instanceof SchemaError
-  // The Data API has one error for a secret that does not exist and for a timeout of Secrets Manager.
+  // The Data API returns the same error for a missing secret and a Secrets Manager timeout.
   if (error.errorName === 'SecretsErrorException') return !/timed? ?out/i.test(error.message)
   return error.kind === 'permanent' || error instanceof CredentialsRefusedError
 }
 
-/** The endpoints answer from memory, so that no probe or scrape waits for the database or adds load to it. */
+/** The endpoints respond from memory so that probes and scrapes never wait for the database or add load to it. */
 async function serveEndpoints(
   { health }: ProcessJobs,
   telemetry: ProcessTelemetry,

@@ -45,7 +45,10 @@ export class ProcessTelemetry implements Telemetry {
     else log('unexpected-error', { reason: String(error instanceof Error ? error.stack : error) })
   }
 
-  /** Replaces a job's gauges with those that `run` emits. If it fails they are removed, because stale values would hide that. */
+  /**
+   * Replaces a job's gauges with the values that `run` emits. On failure, removes them because stale values would hide the
+   * problem.
+   */
   async replaceGauges<Result>(job: 'monitor' | 'cleanup', run: (telemetry: Telemetry) => Promise<Result>): Promise<Result> {
     const samples: Sample[] = []
     try {
@@ -61,7 +64,7 @@ export class ProcessTelemetry implements Telemetry {
     }
   }
 
-  /** Returns a value of the monitor's last measurement, or 0 if that has none. */
+  /** Returns a metric from the monitor's last run, or 0 if it wasn't emitted. */
   measured(name: MetricName): number {
     return this.#gauges.get('monitor')?.find((sample) => sample.name === name)?.value ?? 0
   }
