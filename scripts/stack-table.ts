@@ -45,7 +45,7 @@ function destinationTables(): Readonly<Record<string, Table>> {
     return { type: type ?? '', rows: rows(z.object(kind.shape).omit({ type: true }), '') }
   })
   const isCommon = (row: string) => kinds.every((kind) => kind.rows.includes(row))
-  const types = `| \`type\` | ${shown(kinds.map(({ type }) => type))} | required | The kind of destination |`
+  const types = `| \`type\` | ${shown(kinds.map(({ type }) => type))} | required | The destination type |`
   const ownRows = (type: string) => kinds.find((kind) => kind.type === type)?.rows.filter((row) => !isCommon(row)) ?? []
   const servers = ownRows('webhook').filter((row) => ownRows('kafka').includes(row) && ownRows('rabbitmq').includes(row))
   // The page says that Debezium shares these with Kafka.
@@ -97,20 +97,20 @@ function valueOf(schema: z.ZodType): string {
   if (schema instanceof z.ZodBoolean) return shown([true, false])
   if (schema instanceof z.ZodLiteral) return shown(schema.values)
   if (schema instanceof z.ZodNumber)
-    return `${schema.format === 'safeint' ? 'whole number' : 'number'}, ${schema.minValue} to ${schema.maxValue}`
-  if (schema instanceof z.ZodEmail) return 'e-mail address'
+    return `${schema.format === 'safeint' ? 'integer' : 'number'}, ${schema.minValue} to ${schema.maxValue}`
+  if (schema instanceof z.ZodEmail) return 'email address'
   if (schema instanceof z.ZodURL) return 'URL'
   if (schema instanceof z.ZodString) return textOf(schema)
   if (schema instanceof z.ZodArray)
-    return `list${schema.element instanceof z.ZodString ? `: each ${textOf(schema.element)}` : ''}`
+    return `list${schema.element instanceof z.ZodString ? `, each item the ${textOf(schema.element)}` : ''}`
   return 'object'
 }
 
 /** A pattern is for machines: what people read is the message of whoever breaks it. */
 function textOf(schema: z.ZodString): string {
-  if (schema.maxLength !== null) return `text, ${schema.minLength ?? 0} to ${schema.maxLength} characters`
+  if (schema.maxLength !== null) return `string, ${schema.minLength ?? 0} to ${schema.maxLength} characters`
   const [issue] = schema.safeParse('\n').error?.issues ?? []
-  if (issue === undefined) return 'text'
+  if (issue === undefined) return 'string'
   return whatItMustBe(issue)
     .replace(/^must be (?:the )?/, '')
     .replace(/ \(arn:.*\)$/, '')
