@@ -15,7 +15,7 @@ export interface TotalBacklog {
   readonly scheduled: number
   /** The sum of `retrying`. */
   readonly backingOff: number
-  /** The events that are due at a destination that is down or paused. */
+  /** The number of due events at destinations that are down or paused. */
   readonly held: number
   /** The sum of `failed`. */
   readonly failed: number
@@ -23,7 +23,7 @@ export interface TotalBacklog {
   readonly blockedKeys: number
   /** The greatest `oldestFailedSeconds` of any destination. */
   readonly oldestFailedSeconds: number
-  /** There are no shards, so none is leased. */
+  /** Always 0 because the outbox no longer uses shards. */
   readonly leasedShards: 0
   /** The number of destinations that are down or paused. */
   readonly openCircuits: number
@@ -48,7 +48,7 @@ export function totalBacklog(destinations: readonly Backlog[]): TotalBacklog {
   }
 }
 
-/** Returns whether a destination is down for an error that waiting does not cure. */
+/** Returns whether a destination is down because of an error that requires an operator. */
 export function isMisconfigured({ paused }: Backlog): boolean {
   return paused !== null && isConfiguration(plainCode(paused.errorCode))
 }

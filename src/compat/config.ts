@@ -1,11 +1,12 @@
 import { isSettings, SettingsUpgrade, type Upgraded } from './settings.js'
 
-/** Translates the keys of the first release in a deployment's configuration. A current configuration passes unchanged. */
+/** Converts the first release's keys in a deployment configuration. A current configuration is returned unchanged. */
 export function upgradeConfig(config: unknown): Upgraded<unknown> {
   if (!isSettings(config)) return { value: config, warnings: [] }
-  // `schema` used to say who manages the schema. "managed" is also a valid name, so other keys must show which is meant.
+  // `schema` used to specify who manages the schema. "managed" is also a valid schema name, so use the old meaning only if other
+  // legacy keys are present.
   const { schema, ...others } = config
-  // Releases up to 0.3.0 counted `failedRetentionDays` among those keys, and a file must keep its meaning.
+  // Releases up to 0.3.0 treated `failedRetentionDays` as a legacy key. Do the same so that existing files keep their meaning.
   const hasOldKeys = (): boolean => others['failedRetentionDays'] !== undefined || upgradeKeys(new SettingsUpgrade(others))
   const meansManagement = schema === 'managed-elsewhere' || (schema === 'managed' && hasOldKeys())
   const upgrade = new SettingsUpgrade(meansManagement ? others : config)

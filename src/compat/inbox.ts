@@ -13,28 +13,28 @@ const MAX_ID_BYTES = 1_024
 
 /** An open Data API transaction. */
 export interface InboxTransaction extends Pick<SqlExecutor, 'execute'> {
-  /** The id that `BeginTransaction` returned. */
+  /** The ID that `BeginTransaction` returned. */
   readonly transactionId: string
 }
 
-/** The result of the inbox. `handled` is false for a duplicate, whose effect did not run. */
+/** The result of handling an event. For a duplicate, `handled` is false and the effect doesn't run. */
 export type Handled<Value> =
   | {
       readonly handled: true
-      /** What the effect returned. */
+      /** The effect's return value. */
       readonly value: Value
     }
   | { readonly handled: false }
 
 /** The options of `createInbox`. */
 export interface InboxOptions {
-  /** The schema of the table `outbox_inbox`. The default is `public`. */
+  /** The schema that contains the `outbox_inbox` table. The default is `public`. */
   readonly schema?: string | undefined
 }
 
-/** The inbox of the first release. New code uses that of `aurora-outbox-relay/data-api`. */
+/** The first release's inbox. In new code, use the inbox from `aurora-outbox-relay/data-api`. */
 export interface Inbox {
-  /** Runs `effect` in a transaction of its own, unless the event was handled before. */
+  /** Runs `effect` in a new transaction unless the event was already handled. */
   handleOnce<Value>(eventId: string, effect: (tx: DataApiTransaction) => Promise<Value>): Promise<Handled<Value>>
 }
 
@@ -75,7 +75,10 @@ export function createInbox({
   }
 }
 
-/** Records an event in `outbox_inbox`, which consumers with plain SQL share, or in the current inbox if there is no such table. */
+/**
+ * Records an event in `outbox_inbox`, which plain SQL consumers also use. Falls back to the current inbox if that table doesn't
+ * exist.
+ */
 async function recordEvent(
   tx: InboxTransaction,
   eventId: string,
@@ -85,7 +88,8 @@ async function recordEvent(
   const table = (await relationExists(tx, schema, 'outbox_inbox'))
     ? `${quotedSchema(schema)}.outbox_inbox`
     : `${quotedSchema(currentSchemaOf(schema))}.inbox`
-  // If a proxy sends the statement twice, the second one recognises its own row by the setting that the first one left.
+  // A proxy may send the statement twice. The first execution stores a call ID in a setting so that the second can recognize the
+  // row as its own.
   const { rows } = await tx.execute({
     sql: `
       WITH inserted AS (

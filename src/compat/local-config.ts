@@ -6,7 +6,7 @@ import { upgradeConfig } from './config.js'
 import { isSettings, REMOVED_TUNING, SettingsUpgrade, type Upgraded } from './settings.js'
 
 export interface UpgradedLocalConfig extends Upgraded<unknown> {
-  /** The environment variables that stand for settings which no current file has. */
+  /** Environment variables for legacy settings that the current file format doesn't support. */
   readonly environment: Readonly<Record<string, string>>
 }
 
@@ -17,14 +17,14 @@ const FUNCTION_SETTINGS = {
   migrateSeconds: migrateSettings.migrateSeconds,
 }
 
-/** For each way in which a destination was addressed: the current key, and what precedes the resource's name in its ARN. */
+/** Maps each legacy address key to its current key and ARN prefix. */
 const ADDRESSES = {
   queueUrl: { key: 'queueArn', prefix: `arn:aws:sqs:${REGION}:${ACCOUNT}:` },
   topicArn: { key: 'topicArn', prefix: `arn:aws:sns:${REGION}:${ACCOUNT}:` },
   eventBusName: { key: 'eventBusArn', prefix: `arn:aws:events:${REGION}:${ACCOUNT}:event-bus/` },
 }
 
-/** Translates either file of the first release: the flat one of `outbox local --config`, or that of a deployment. */
+/** Converts either of the first release's file formats: the flat `outbox local --config` file or a deployment configuration. */
 export function upgradeLocalConfig(config: unknown): UpgradedLocalConfig {
   if (!isSettings(config)) return { value: config, warnings: [], environment: {} }
   const upgrade = new SettingsUpgrade(config)

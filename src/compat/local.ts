@@ -45,7 +45,7 @@ export function upgradeOptions({
   return { ...options, config: value as PartialConfig, environment: { ...environment, ...options.environment } }
 }
 
-/** Validates the configuration while the file is open, so that errors have its name, line and column. */
+/** Validates inside `useConfigFile` so that errors include the filename, line and column. */
 function readFile(file: string): UpgradedLocalConfig {
   return useConfigFile(file, (json) => {
     const upgraded = upgradeLocalConfig(json)
@@ -54,13 +54,16 @@ function readFile(file: string): UpgradedLocalConfig {
   })
 }
 
-/** Adds the totals as non-enumerable properties, so that the list still equals a plain list. */
+/** Adds the totals as non-enumerable properties so that the result still compares equal to a plain array. */
 function withTotals(backlog: readonly Backlog[]): BacklogWithTotals {
   const totals = Object.entries(totalBacklog(backlog)).map(([name, value]: [string, unknown]) => [name, { value }] as const)
   return Object.defineProperties(backlog, Object.fromEntries(totals)) as BacklogWithTotals
 }
 
-/** A relay no longer claims events that are held or have no route, and cleanup expires no failed events, so those counts are 0. */
+/**
+ * Adds the legacy result fields. `held` and `unrouted` are always 0 because relays no longer claim those events. `expired`
+ * defaults to 0.
+ */
 function withLegacyResult(handler: HandlerName, invocation: InvocationResult): InvocationResult {
   const { result } = invocation
   if (handler === 'monitor' && Array.isArray(result)) return { ...invocation, result: withTotals(result as Backlog[]) }

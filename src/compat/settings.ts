@@ -4,16 +4,16 @@ import { refuse, show } from '../config/problem.js'
 import { databaseSettings } from '../config/settings.js'
 import { currentSchemaOf } from './client/schema.js'
 
-/** Settings that have not been validated yet. The current parsers do that after the translation. */
+/** Unvalidated settings. The current parsers validate them after conversion. */
 export type Settings = Readonly<Record<string, unknown>>
 
 export interface Upgraded<Value> {
   readonly value: Value
-  /** One sentence for each deprecated setting. If it is empty, nothing was changed. */
+  /** One warning per deprecated setting. Empty if nothing was changed. */
   readonly warnings: readonly string[]
 }
 
-/** The settings whose mechanism is gone, and what happens instead. */
+/** Maps each removed setting to an explanation of the current behavior. */
 const REMOVED = {
   keyRows: 'the relay chooses how many events of a key it claims',
   maxShards: 'there are no shards',
@@ -36,7 +36,7 @@ function keepsLegacyBus({ destinations }: Settings): boolean {
   )
 }
 
-/** Translates the settings of the first release step by step, without changing the caller's objects. */
+/** Converts the first release's settings without mutating the caller's objects. */
 export class SettingsUpgrade implements Upgraded<Settings> {
   readonly warnings: string[] = []
 
@@ -55,7 +55,7 @@ export class SettingsUpgrade implements Upgraded<Settings> {
     this.value = { ...this.value, [name]: value }
   }
 
-  /** Sets the successor of a deprecated setting, and refuses a contradiction between the two. */
+  /** Sets the replacement for a deprecated setting. Throws if the two conflict. */
   replace(oldName: string, name: string, value: unknown): void {
     const given = this.value[name]
     if (given !== undefined && given !== value)
@@ -64,7 +64,7 @@ export class SettingsUpgrade implements Upgraded<Settings> {
     this.warnings.push(`${oldName} is deprecated. Set ${name} to ${show(value)}.`)
   }
 
-  /** Drops settings whose mechanism is gone. */
+  /** Drops removed settings with a warning. */
   ignore(names: readonly (keyof typeof REMOVED)[], section?: string): void {
     for (const name of names) {
       if (this.take(name, section) === undefined) continue
@@ -72,20 +72,20 @@ export class SettingsUpgrade implements Upgraded<Settings> {
     }
   }
 
-  /** Turns the default destination into a last route that matches every event. */
+  /** Converts the default destination to a final catch-all route. */
   routeDefault(name: 'default' | 'defaultDestination'): void {
     const given = this.take(name)
     if (given === undefined || given === null) return
     const to = checked(destinationName, given, name)
     const { destinations } = this.value
-    // The construct's destinations may still be added, so only a file's can be checked here.
+    // Only a file can be validated here because destinations can be added to a construct later.
     if (name === 'default' && isSettings(destinations) && !Object.hasOwn(destinations, to))
       refuse(name, `is "${to}", which is not configured. Configured destinations: ${Object.keys(destinations).join(', ')}`)
     this.appendCatchAll(to)
     this.warnings.push(`${name} is deprecated. End routes with { "eventType": "*", "to": "${to}" }.`)
   }
 
-  /** Appends a route for all events. Routes behind the first such route never matched, and are refused today. */
+  /** Appends a catch-all route. Routes after the first catch-all are dropped because they never matched and are now rejected. */
   appendCatchAll(to: string): void {
     const given: unknown = this.value['routes'] ?? []
     if (!Array.isArray(given)) return
@@ -102,7 +102,7 @@ export class SettingsUpgrade implements Upgraded<Settings> {
       this.replace('cluster.schema', 'schema', currentSchemaOf(checked(databaseSettings.schema.parse, schema, 'cluster.schema')))
   }
 
-  /** Warns of a default that changed, if other settings show that these were written for the first release. */
+  /** Warns about a changed default if the settings appear to be written for the first release. */
   warnOfNewDefault(name: string, oldDefault: string, consequence: string): void {
     const isOld = this.warnings.length > 0 || keepsLegacyBus(this.value)
     if (!isOld || this.value[name] !== undefined) return

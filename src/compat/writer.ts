@@ -26,7 +26,7 @@ export interface OutboxWarning {
   readonly message: string
   /** The type of the event. */
   readonly eventType: string
-  /** The id of the event. */
+  /** The ID of the event. */
   readonly eventId: string
 }
 
@@ -37,20 +37,20 @@ export type OnWarning = (warning: OutboxWarning) => void
 export interface OutboxOptions extends DeliveryOptions {
   /** The result of `createDataApiDatabase`. */
   readonly database: DataApiDatabase
-  /** The schema of the table `outbox`. The default is `public`. */
+  /** The schema that contains the `outbox` table. The default is `public`. */
   readonly schema?: string | undefined
-  /** The default calls `process.emitWarning` once for each event type. */
+  /** Called for each warning. By default, calls `process.emitWarning` once per event type. */
   readonly onWarning?: OnWarning | undefined
 }
 
-/** The writer of the first release. New code uses that of `aurora-outbox-relay/data-api`. */
+/** The first release's writer. In new code, use the writer from `aurora-outbox-relay/data-api`. */
 export interface Outbox {
   /** Runs `work` in a transaction and commits it with its events. `work` runs again if the transaction is lost. */
   transaction<Value>(work: (tx: OutboxTransaction) => Promise<Value>, options?: TransactionOptions): Promise<Value>
-  /** Writes events in an open Data API transaction and returns their ids. */
+  /** Writes events in an open Data API transaction and returns their IDs. */
   writeEvents(
     tx: {
-      /** The id that `BeginTransaction` returned. */
+      /** The ID that `BeginTransaction` returned. */
       readonly transactionId: string
     },
     events: readonly NewEvent[],

@@ -3,7 +3,7 @@ import { describeAction } from '../operations/actions/catalogue.js'
 import { countQueued } from '../store/actions/actions.js'
 import type { Intent, OtherStatuses } from './contract.js'
 
-/** Counts the queued events that an action leaves only because of their status, which each tab of the page adds to its filter. */
+/** Counts queued events that an action excludes only because of the status filter added by the current tab. */
 export async function countOtherStatuses(
   database: SqlDatabase,
   schema: string,
@@ -18,8 +18,8 @@ export async function countOtherStatuses(
     const events = queued.reduce((sum, one) => sum + (one.destination === filter.to ? 0 : one.pending + one.failed), 0)
     if (events > 0) otherStatuses.push({ status, events })
   }
-  // A retry is another action for each status, and without a status it would also send the scheduled events.
+  // Retrying uses a different action per status. Dropping the status filter would also send scheduled events.
   if (otherStatuses.length === 0 || intent.action === 'send' || intent.action === 'redrive') return { otherStatuses }
-  // The usual bound on the due time would leave out scheduled events, so the time of writing spares the later ones.
+  // Exclude new events by write time because the usual bound on due time would also exclude scheduled events.
   return { otherStatuses, filterForAll: { ...filter, writtenUntilMs: Math.min(filter.writtenUntilMs ?? Infinity, nowMs + 1) } }
 }

@@ -7,12 +7,12 @@ import type { CallName } from './contract.js'
 import { handleCall, isCall, type ConsoleContext } from './handlers.js'
 import type { SignIn } from './sign-in.js'
 
-/** Holds an HTTP request with its complete body. */
+/** An HTTP request with a fully buffered body. */
 export interface PageRequest {
   readonly method: string
   /** The path and query relative to the console's root, such as `/api/now`. */
   readonly path: string
-  /** Header names are in lower case. */
+  /** Header names are in lowercase. */
   readonly headers: Readonly<Record<string, string | undefined>>
   readonly body: Buffer
 }
@@ -35,7 +35,7 @@ const securityHeaders = {
 
 const writingCalls: ReadonlySet<CallName> = new Set(['act', 'erase', 'pause'])
 
-/** Handles any request of the page. If `signIn` is null, no authentication is required. */
+/** Handles a request from the browser. If `signIn` is null, no authentication is required. */
 export async function serveConsole(outbox: ConsoleContext, signIn: SignIn | null, request: PageRequest): Promise<PageResponse> {
   const answer = await respond(outbox, signIn, request).catch(failure)
   return { ...answer, headers: { ...securityHeaders, ...answer.headers } }
@@ -115,10 +115,10 @@ const types = {
   'app.css': 'text/css; charset=utf-8',
 } as const
 
-/** These paths lead to the built page from the sources and from `dist/esm/src/console`. */
+/** Relative paths to the built page from the source directory and from `dist/esm/src/console`. */
 const places = ['../../dist/console/', '../../../console/']
 
-/** Reads a built file of the page. Returns null for any other name. */
+/** Reads one of the page's built assets. Returns null for any other name. */
 async function pageFile(name: string): Promise<{ readonly type: string; readonly body: Buffer } | null> {
   if (!isPageFile(name)) return null
   const file = places.map((place) => fileURLToPath(new URL(place + name, import.meta.url))).find((path) => existsSync(path))

@@ -6,21 +6,21 @@ import type { ConsoleContext } from './handlers.js'
 import { createSignIn, type SignIn } from './sign-in.js'
 import { serveConsole } from './router.js'
 
-/** The largest valid body lists the request ids of 10,000 batches. */
+/** Leaves room for the largest valid body, which lists the request IDs of 10,000 batches. */
 const maxBodyBytes = 1024 * 1024
 
 export interface ConsoleServer {
-  /** The sign-in URL, which works once. */
+  /** The single-use sign-in URL. */
   readonly address: string
-  /** Ends all connections at once. */
+  /** Stops the server and closes all connections immediately. */
   stop(): Promise<void>
 }
 
 /**
  * Serves the console on 127.0.0.1.
  *
- * @param port - 0: any free one
- * @throws ConfigurationError if the port is taken
+ * @param port - the port to listen on, or 0 for any free port
+ * @throws ConfigurationError if the port is in use
  */
 export async function startConsole(outbox: ConsoleContext, port: number): Promise<ConsoleServer> {
   const server = createServer()
@@ -38,7 +38,7 @@ export async function startConsole(outbox: ConsoleContext, port: number): Promis
   const actual = (server.address() as AddressInfo).port
   const signIn = createSignIn(actual)
   server.on('request', (incoming: IncomingMessage, outgoing: ServerResponse) => {
-    // The browser has disconnected.
+    // A rejection means that the browser disconnected.
     void serve(outbox, signIn, incoming, outgoing).catch(() => outgoing.destroy())
   })
   return {

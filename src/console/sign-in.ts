@@ -10,8 +10,8 @@ export interface SignIn {
 }
 
 /**
- * Creates a one-time token and its session. The cookie is named after the port, because browsers share cookies between ports
- * and two consoles must not sign each other out.
+ * Creates a one-time token and its session. Browsers share cookies across ports, so the cookie name includes the port to prevent
+ * two consoles from signing each other out.
  */
 export function createSignIn(port: number): SignIn {
   const name = `outbox-console-${port}`

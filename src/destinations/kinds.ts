@@ -36,7 +36,7 @@ export function targetOf(destination: Destination): string {
   return kindOf(destination).target(destination)
 }
 
-/** Returns the advice of the kind that recognizes an error. The database records a destination's target, but not its type. */
+/** Asks every kind for advice on an error because the database records a destination's target but not its type. */
 export function adviseOnError(code: string, target: string | null): ErrorAdvice | undefined {
   return (
     adviseOnSecret(code) ??

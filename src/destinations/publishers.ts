@@ -11,16 +11,16 @@ export interface PublisherSettings extends ConnectOptions {
 
 export interface Publishers {
   /**
-   * Returns the publishers for one relay pass, by destination name.
+   * Returns the publishers for one relay run, keyed by destination name.
    *
-   * @param ownAccount - the account that the relay runs in, if it is known
+   * @param ownAccount - the account that the relay runs in, if known
    */
   open(telemetry: Telemetry, ownAccount: string | undefined): Promise<ReadonlyMap<string, Publisher>>
-  /** Closes the sockets that must not outlive a pass. */
+  /** Closes the sockets that must not outlive a run. */
   close(): Promise<void>
 }
 
-/** Clients are created for the first relay pass and then reused. */
+/** Creates clients on the first relay run and reuses them for later runs. */
 export function createPublishers(settings: PublisherSettings): Publishers {
   let publishers: Publishers | undefined
   return {
@@ -61,7 +61,7 @@ export async function loadConnect(type: DestinationType): Promise<Connect<Destin
   return (await clients[type]()).connect as Connect<Destination>
 }
 
-/** Connects a destination of any kind, with its own timeout, and tells the relay its pace. */
+/** Connects to a destination of any kind and attaches its timeout, concurrency and rate limit to the publisher. */
 async function connectOne(destination: Destination, options: ConnectOptions): Promise<Connection> {
   const { requestTimeoutMs = options.requestTimeoutMs, requestsInFlight, maxPerSecond } = destination
   const connect = await loadConnect(destination.type)
@@ -70,7 +70,9 @@ async function connectOne(destination: Destination, options: ConnectOptions): Pr
   return { ...connection, publisher: (state) => ({ ...connection.publisher(state), pace }) }
 }
 
-/** Returns the publisher for one pass. A size limit that is an attribute of the queue or topic can change during the pass. */
+/**
+ * Returns the publisher for one run. If the size limit comes from a queue or topic attribute, it can be refreshed during the run.
+ */
 function publisherOf(
   connection: Connection,
   state: DestinationState | undefined,

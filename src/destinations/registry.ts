@@ -1,4 +1,4 @@
-// Each kind of destination has one line here, and one in publishers.ts. Its export, its folder and its `type` have the same name.
+// Register each kind of destination here and in publishers.ts. Use the same name for its export, folder and `type`.
 export { debezium } from './debezium/kind.js'
 export { eventbridge } from './eventbridge/kind.js'
 export { eventbridgev2 } from './eventbridgev2/kind.js'

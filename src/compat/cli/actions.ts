@@ -18,7 +18,7 @@ import { applyAction, previewAction } from '../../store/actions/actions.js'
 import type { ActionFilter } from '../../store/shared/engine-port.js'
 import { addAlias, addHiddenFlag, addValues } from './flags.js'
 
-/** The actions of the first release, and what each does to an event. */
+/** Maps the first release's actions to the past participles used in their output. */
 export const LEGACY_ACTIONS = {
   redrive: 'redriven',
   discard: 'discarded',
@@ -51,9 +51,9 @@ interface Run {
 }
 
 /**
- * Adds the flags of the first release to an action. A command line with one of them can only have been written for that
- * release, so it keeps its meaning: it takes only failed events (replay: delivered ones), has no default limit, and exits with 0
- * if nothing matches.
+ * Adds the first release's flags to an action. A command that uses one of these flags must have been written for that release, so
+ * it keeps the old behavior. It selects failed events by default (delivered events for a replay), has no default limit, and exits
+ * with 0 if nothing matches.
  */
 export function addActionFlags(command: Command, context: CommandContext): void {
   const action = command.name() as LegacyAction
@@ -111,7 +111,7 @@ async function preview({ action, filter, options, database, schema, terminal }: 
   else terminal.out([`${countOf(events, 'event')} would be ${LEGACY_ACTIONS[action]}`, ...sample.map(printable), ''].join('\n'))
 }
 
-/** Returns a filter that does not match an event again if it fails or is delivered again while the command runs. */
+/** Bounds the filter so that an event can't match twice if it fails or is delivered again while the command runs. */
 async function boundedFilter({ action, filter, options, database, schema }: Run): Promise<ActionFilter> {
   const bounded = { ...filter, untilMs: Math.min(filter.untilMs ?? Infinity, (await databaseNowMs(database)) + 1) }
   // Scheduled events are due after this moment, and a discarded event cannot match twice.
@@ -122,14 +122,14 @@ async function boundedFilter({ action, filter, options, database, schema }: Run)
   return { ...bounded, replayId: filter.replayId ?? randomUUID() }
 }
 
-/** A long run outlives a script that started it in the background, but stops when its terminal closes. */
+/** Lets a long-running command outlive the script that started it in the background, but stops it when the terminal closes. */
 function stopSignal(terminal: Terminal): AbortSignal {
   const hangup = new AbortController()
   process.once('SIGHUP', () => hangup.abort())
   return AbortSignal.any([terminal.stopSignal({ detached: true }), hangup.signal])
 }
 
-/** Runs the action in batches, and reports how far it got even if it fails. Returns false if it was interrupted. */
+/** Runs the action in batches and reports progress even on failure. Returns false if it was interrupted. */
 async function runBatches(run: Run, actor: string, reason: string): Promise<boolean> {
   const { action, options, database, schema, terminal } = run
   const { limit = Infinity, rate = Infinity } = options

@@ -21,7 +21,10 @@ export function addAlias(command: Command, flags: string, successor: string, onU
   })
 }
 
-/** Lets a current flag take further values. `parse` gets the values that the flag refuses, and returns undefined to refuse them too. */
+/**
+ * Extends a current flag with legacy values. `parse` receives values that the current parser rejects, and returns undefined if
+ * they're invalid.
+ */
 export function addValues(command: Command, flag: string, parse: (text: string) => unknown): void {
   const option = command.options.find(({ long }) => long === flag)
   const parseCurrent = option?.parseArg

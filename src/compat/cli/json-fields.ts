@@ -7,7 +7,7 @@ import { LEGACY_ACTIONS } from './actions.js'
 import { countKeyed, readEvents, readFailureCounts, readTableSizes, type EventKey, type Fields } from './queries.js'
 import { withSource } from './source.js'
 
-/** Returns a command's JSON with the fields of the first release added, or undefined if there is nothing to add. */
+/** Adds the first release's fields to a command's JSON. Returns undefined if there is nothing to add. */
 type AddFields = (output: Fields, command: Command, terminal: Terminal) => Promise<Fields | undefined>
 
 const status: AddFields = (output, command, terminal) =>
@@ -41,7 +41,7 @@ const list: AddFields = async (output, command, terminal) => {
   return { ...output, events: events.map((event, index) => ({ ...event, ...legacy[index], ...(legacyWins ? {} : event) })) }
 }
 
-/** An event of the first release had one destination. Of several, the fields describe the first. */
+/** In the first release, each event had one destination. If an event has several, the legacy fields describe the first. */
 const show: AddFields = (output, command, terminal) =>
   withSource(command, terminal, async (source) => {
     const { event, destinations } = output as { event: { id: string }; destinations: EventKey[] }
@@ -56,7 +56,7 @@ const action: AddFields = async (output, command, terminal) => {
     const keyed = await withSource(command, terminal, (source) => countKeyed(source, planned, events))
     return { ...output, keyed }
   }
-  // Reaching a limit that the caller gave counted as complete.
+  // The first release treated reaching an explicit limit as complete.
   const complete = more !== true || command.getOptionValueSource('limit') !== 'default'
   return { batches: Math.min(events, 1), complete, unresolved: null, ...output }
 }

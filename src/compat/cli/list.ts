@@ -44,7 +44,10 @@ const UNQUEUED_EVENTS: LegacyList<EventKey> = {
   columns: [{ title: 'ID', value: (event) => event.id }],
 }
 
-/** Adds the flags of the first release to `outbox list`. With one of them, the JSON also uses its names for statuses. */
+/**
+ * Adds the first release's flags to `outbox list`. Using `--event-type` or an old status also selects the old status names in
+ * JSON.
+ */
 export function addListFlags(command: Command, terminal: Terminal): void {
   const useLegacyStatuses = (): void => void command.setOptionValue('legacyStatuses', true)
   addAlias(command, '--event-type <type>', '--type', useLegacyStatuses)

@@ -19,7 +19,7 @@ export function addDeprecatedFlags(program: Command, context: CommandContext): v
   program.hook('preAction', (_, command) => followMovedSchema(command, context.terminal))
 }
 
-/** Runs a command line. A command's JSON is held back until the fields of the first release have been added to it. */
+/** Runs a CLI command, buffering its JSON output so that the first release's fields can be added. */
 export async function runWithDeprecatedFields(
   args: readonly string[],
   terminal: Terminal,
@@ -31,7 +31,7 @@ export async function runWithDeprecatedFields(
     else held.json += text
   }
   const program = createProgram({ ...terminal, out }).hook('preAction', (_, command) => {
-    // That release had no `--limit all`, and its fields would not hold for one.
+    // The first release didn't support `--limit all`, so the legacy fields don't apply.
     if (command.getOptionValue('limit') === Infinity) return
     if (command.getOptionValue('json') === true && command.name() in LEGACY_FIELDS) held.command = command
   })

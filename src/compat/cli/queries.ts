@@ -1,4 +1,4 @@
-// Reads what the JSON of the first release had and today's reports lack. That release ran only on PostgreSQL.
+// Queries for the first release's JSON fields that current reports omit. That release supported only PostgreSQL.
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { dialect } from '../../store/postgres/dialect.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
@@ -17,7 +17,7 @@ export interface Source extends Pick<PagingOptions, 'pageRows'> {
 
 export type Fields = Readonly<Record<string, unknown>>
 
-/** An event at one destination. The destination is null if the event is in no queue and has no receipt. */
+/** Identifies an event at one destination. The destination can be null if the event isn't queued and has no receipt. */
 export interface EventKey {
   readonly id: string
   readonly destination: string | null
@@ -34,10 +34,10 @@ export interface BlockedKey {
   readonly waiting: number
 }
 
-/** With 8 kB of headers each, escaped twice, this many events fit into the Data API's reply of 1 MiB. */
+/** Fits the Data API's 1 MiB response limit even if every event has 8 kB of double-escaped headers. */
 const EVENTS_PER_CALL = 25
 
-/** A search reads this many events in one statement, with two lookups for each. */
+/** The number of events to scan per statement. Each event requires two lookups. */
 const PAGE_EVENTS = 250_000
 
 const epochMs = (column: string): string =>
@@ -114,7 +114,7 @@ export async function readEvents(source: Source, keys: readonly EventKey[]): Pro
   return events
 }
 
-/** Returns the newest events that are in no queue and have no receipt, because they were written while the trigger was disabled. */
+/** Returns the newest events with no queue entry or receipt. These were written while the trigger was disabled. */
 export async function findUnqueuedEvents(source: Source, filter: EventFilter, limit: number): Promise<EventKey[]> {
   const outbox = quotedSchema(source.schema)
   const events = { table: `${outbox}.events`, order: { column: 'id', type: 'uuid' }, rows: PAGE_EVENTS }
@@ -142,7 +142,7 @@ export async function findUnqueuedEvents(source: Source, filter: EventFilter, li
   return found
 }
 
-/** Returns the ordering keys that wait behind a failed event, the longest blocked first. */
+/** Returns the ordering keys blocked by a failed event, oldest failure first. */
 export async function findBlockedKeys(source: Source, { orderingKey }: EventFilter, limit: number): Promise<BlockedKey[]> {
   let blocked: Omit<BlockedKey, 'waiting'>[] = []
   for await (const page of queuePages(source.database, source.schema, source)) {
@@ -169,7 +169,7 @@ export async function findBlockedKeys(source: Source, { orderingKey }: EventFilt
   return blocked.map((key, place) => ({ ...key, waiting: waiting.get(place) ?? 0 }))
 }
 
-/** Counts the events of each key that have not failed, by the key's place in the list. */
+/** Counts the waiting events per key, excluding failed events. The result is keyed by index in `keys`. */
 async function countWaiting(
   source: Source,
   keys: readonly Pick<BlockedKey, 'destination' | 'orderingKey'>[],
@@ -194,7 +194,7 @@ async function countWaiting(
   return counts
 }
 
-/** Counts the events with an ordering key among the first `limit` that an action would take. */
+/** Counts how many of the first `limit` events selected by an action have an ordering key. */
 export async function countKeyed(source: Source, planned: PlannedAction, limit: number): Promise<number> {
   const query = `
     SELECT count(*) AS events, count(ordering_key) AS keyed
@@ -210,7 +210,7 @@ export async function countKeyed(source: Source, planned: PlannedAction, limit: 
   return total.keyed
 }
 
-/** Returns how often in a row relays have backed off from each destination. */
+/** Returns the number of consecutive backoffs per destination. */
 export async function readFailureCounts(source: Source): Promise<ReadonlyMap<string, number>> {
   const query = `SELECT name, failures FROM ${quotedSchema(source.schema)}.destinations`
   const rows = await select<{ name: string; failures: number }>(source, query)

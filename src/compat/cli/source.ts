@@ -7,7 +7,7 @@ import { nameOfEngine } from '../../store/shared/engine-name.js'
 import { relationExists, currentSchemaOf, LEGACY_DEFAULT_SCHEMA } from '../client/schema.js'
 import type { Source } from './queries.js'
 
-/** Runs `read` on the outbox that a command names. Returns undefined on MySQL, which the first release did not support. */
+/** Runs `read` against the command's outbox. Returns undefined on MySQL, which the first release didn't support. */
 export async function withSource<Result>(
   command: Command,
   terminal: Terminal,
@@ -19,7 +19,7 @@ export async function withSource<Result>(
   )
 }
 
-/** Points `--schema public` at the schema that the takeover moves such an outbox to, unless `public` holds a current outbox. */
+/** Redirects `--schema public` to the schema used after a takeover, unless `public` contains a current outbox. */
 export async function followMovedSchema(command: Command, terminal: Terminal): Promise<void> {
   const { schema = terminal.environment[databaseSettings.schema.env], print } = command.opts<{ schema?: string; print?: true }>()
   const connects = print === undefined && command.options.some(({ long }) => long === '--schema')
@@ -29,6 +29,6 @@ export async function followMovedSchema(command: Command, terminal: Terminal): P
     terminal,
     async ({ database }) =>
       (await relationExists(database, schema, 'outbox_status')) && !(await relationExists(database, schema, 'queue_next')),
-  ).catch(() => false) // The command meets the same error and reports it in its own way.
+  ).catch(() => false) // The command will hit the same error and report it.
   if (hasMoved === true) command.setOptionValue('schema', currentSchemaOf(schema))
 }

@@ -5,21 +5,22 @@ import type { NewEventRow } from '../../store/shared/writing-port.js'
 import type { NewEvent } from '../../client/writer/new-event.js'
 import type { InsertEvents } from './insert-events.js'
 
-/** The transaction that `Outbox.transaction` passes to its work. */
+/** The transaction that `Outbox.transaction` passes to its callback. */
 export interface OutboxTransaction extends Pick<DataApiTransaction, 'transactionId' | 'execute'> {
   /**
-   * Adds events to the transaction and returns their ids. They are inserted together just before the commit, or at once if one
-   * has an idempotency key. An invalid event throws `InvalidEventError` synchronously, and none of the events is added.
+   * Adds events to the transaction and returns their IDs. The events are inserted together just before the commit, or immediately
+   * if any has an idempotency key. If an event is invalid, this throws `InvalidEventError` synchronously without adding any
+   * events.
    */
   writeEvents(events: readonly NewEvent[]): Promise<readonly string[]>
 }
 
-/** Buffers events until the commit, so that one statement locks all their ordering keys and writers cannot deadlock. */
+/** Buffers events until the commit. Locking all ordering keys in one statement prevents deadlocks between writers. */
 export class BufferedTransaction implements OutboxTransaction {
   declare readonly transactionId: string
   #isOpen = true
   #buffer: readonly NewEventRow[] = []
-  /** Each insert follows the one before, so a failure reaches the commit even if the caller did not await it. */
+  /** Inserts are chained so that a failure prevents the commit even if the caller didn't await the insert. */
   #lastInsert: Promise<readonly string[]> = Promise.resolve([])
 
   constructor(
@@ -27,7 +28,7 @@ export class BufferedTransaction implements OutboxTransaction {
     private readonly toRows: (events: readonly NewEvent[]) => readonly NewEventRow[],
     private readonly insert: InsertEvents,
   ) {
-    // Reading the id makes the commit cost another call.
+    // Use a getter because reading the ID adds a Data API call to the commit.
     Object.defineProperty(this, 'transactionId', { enumerable: true, get: () => tx.transactionId })
   }
 

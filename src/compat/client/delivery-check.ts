@@ -38,31 +38,31 @@ export type Destination = MessageOptions &
 /** Destinations, by name. */
 export type Destinations = Readonly<Record<string, Destination>>
 
-/** A route of the first release, which leads to one destination. */
+/** A route in the first release's format, with a single destination. */
 export interface Route {
   /** An event type, or a pattern with `*`. */
   readonly eventType: string
   /** The destination's name. */
   readonly to: string
-  /** Whether a failed event blocks the later events of its ordering key. */
+  /** Whether a failed event blocks later events with the same ordering key. */
   readonly onFailure?: OnFailure | undefined
 }
 
-/** A copy of the relay's configuration. It only validates events: the routes in the database decide where they go. */
+/** A copy of the relay's configuration, used only for validation. The routes in the database determine where events are sent. */
 export interface DeliveryOptions {
   /** The destinations, by name. */
   readonly destinations?: Destinations | undefined
-  /** The routes, of which the first match applies. */
+  /** The routes. The first match applies. */
   readonly routes?: readonly Route[] | undefined
-  /** The destination of events that no route matches. */
+  /** The destination for events that don't match any route. */
   readonly default?: string | undefined
-  /** The CloudEvents source, whose length counts towards the size of a message. */
+  /** The CloudEvents source. Its length counts toward the message size. */
   readonly source?: string | undefined
 }
 
 const EVENT_TYPE_REFUSALS = ['DetailTypeTooLong', 'InvalidCharacters']
 
-/** Returns a function that throws `InvalidEventError` if an event has no destination, or the relay could not encode it for that one. */
+/** Returns a function that throws `InvalidEventError` if an event has no destination or can't be encoded for its destination. */
 export function createDeliveryCheck(options: DeliveryOptions): (row: NewEventRow) => void {
   validateOptions(options)
   const { destinations, routes = [], source = 'outbox-relay' } = options
@@ -123,7 +123,9 @@ function encode(event: OutboundEvent, destination: Destination, source: string):
   }
 }
 
-/** Returns the event as its first attempt would see it. Encoders read only its content, so it needs no lease or queue state. */
+/**
+ * Builds the event as it would appear on its first attempt. Lease and queue state are omitted because encoders don't read them.
+ */
 function outboundEvent(row: NewEventRow): OutboundEvent {
   return {
     id: row.id,

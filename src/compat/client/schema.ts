@@ -1,14 +1,14 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 
-/** The schema that the first release used when none was given. */
+/** The first release's default schema. */
 export const LEGACY_DEFAULT_SCHEMA = 'public'
 
-/** Returns the schema that holds an outbox today, given the schema that the first release was configured with. */
+/** Maps a schema configured for the first release to the schema that now contains the outbox. */
 export function currentSchemaOf(legacySchema: string): string {
   return legacySchema === LEGACY_DEFAULT_SCHEMA ? 'outbox' : legacySchema
 }
 
-/** Returns whether a table or view exists. Unlike `to_regclass`, this needs no permission on the schema. */
+/** Returns whether a table or view exists. Unlike `to_regclass`, this doesn't require privileges on the schema. */
 export async function relationExists(executor: Pick<SqlExecutor, 'execute'>, schema: string, name: string): Promise<boolean> {
   const { rows } = await executor.execute({
     sql: `

@@ -32,9 +32,9 @@ function App() {
     const place = answer === null ? 'Outbox' : `Outbox ${answer.installation ?? answer.database}`
     document.title = isNow ? `${headlineOf(answer, error).text} · ${place}` : place
   })
-  // Each page opens at its top.
+  // Scroll to the top on navigation.
   useEffect(() => scrollTo(0, 0), [address.page])
-  // Navigating away closes the drawer. A deferred effect could close one that was opened on the new page.
+  // Close the drawer on navigation. Use a layout effect because a deferred effect could close a drawer opened on the new page.
   useLayoutEffect(() => plan(null), [location.hash])
 
   return (

@@ -5,7 +5,7 @@ import { useQuery } from './shared/use-query.js'
 
 const limit = 200
 
-/** Shows the events that one entry of the audit log changed, as they are now. */
+/** Shows the current state of the events changed by an audited action. */
 export function AuditedEventsPage({ auditId }: { readonly auditId: number }): JSX.Element {
   const { answer, error } = useQuery('auditedEvents', { auditId, limit }, 30)
   return (

@@ -111,7 +111,7 @@ function Condition({ backlog, state: { tone, text }, isPaused }: ConditionProps)
 const width = 180
 const height = 28
 
-/** Draws the deliveries of each minute, oldest first. */
+/** Plots deliveries per minute, oldest first. */
 function Sparkline({ byMinute, name }: { readonly byMinute: readonly number[]; readonly name: string }) {
   const most = Math.max(...byMinute, 0)
   const last = byMinute.at(-1) ?? 0

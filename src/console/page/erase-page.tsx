@@ -26,7 +26,7 @@ function selectorOf(field: Field, value: string, aggregateType: string): Erasure
   return field === 'aggregateId' && aggregateType !== '' ? { aggregateId: value, aggregateType } : { [field]: value }
 }
 
-/** Erases events after a preview. The value stays out of the address and the browser's autofill, which both outlive the page. */
+/** Previews and erases events. Keeps the search value out of the URL and autofill because the browser would retain it. */
 export function ErasePage(): JSX.Element {
   const [field, setField] = useState<Field>('aggregateId')
   const [value, setValue] = useState('')
@@ -167,7 +167,7 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
   )
 }
 
-/** Shows why the events match, so that the user can recognise a false match. */
+/** Shows why the events match so that the user can spot false positives. */
 function Matches({ preview }: { readonly preview: Preview }): JSX.Element {
   if (preview.events === 0) return <p>{capitalized(describeNoMatch(preview.selector))}.</p>
   return (

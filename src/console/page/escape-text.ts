@@ -1,15 +1,15 @@
 import { options, type VNode } from 'preact'
 import { printable, printableJson } from '../../operations/format/escape.js'
 
-/** The props of an element that people read. */
+/** Props that contain user-visible text. */
 const textProps = ['children', 'title', 'aria-label']
 
-/** Makes every element show control and bidirectional characters escaped, so that no component can forget to. */
+/** Escapes control and bidirectional characters globally so that individual components don't have to. */
 export function escapeRenderedText(): void {
   const next = options.vnode?.bind(options)
   options.vnode = (node: VNode): void => {
     const props: Record<string, unknown> | string = node.props
-    // The props of a text node are its text, which its parent has escaped.
+    // Skip text nodes. Their props are a string that the parent has already escaped.
     if (typeof props === 'object') {
       const escape = node.type === 'pre' ? printableJson : printable
       for (const name of textProps) if (name in props) props[name] = escapeStrings(props[name], escape)

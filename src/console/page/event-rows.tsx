@@ -9,7 +9,7 @@ export function EventRows({
   blockers,
 }: {
   readonly rows: readonly EventStatus[]
-  /** On the page of an ordering key, these are the ids of the events that block others. */
+  /** The IDs of events that block other events. Only set on the ordering key page. */
   readonly blockers?: ReadonlySet<string>
 }) {
   return (

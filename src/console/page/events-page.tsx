@@ -32,7 +32,7 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
   const [limit, setLimit] = useState(100)
   const tab = readStatusTab(query)
   const nowMs = useNowMs()
-  // A relative time is fixed when the address changes, or each render would ask the database a new question.
+  // Resolve relative times only when the URL changes. Otherwise, every render would trigger a new query.
   const filter = useMemo(() => readFilter(query, nowMs), [query.toString()])
   const isQueued = !['delivered', 'discarded', 'any'].includes(tab)
   const groups = useQuery('groups', isQueued ? { filter } : null, 30)
@@ -69,7 +69,7 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
   )
 }
 
-/** Loads the rows. Pending and failed events take two calls, whose results are merged. */
+/** Loads the rows. The `open` tab merges separate queries for pending and failed events. */
 function useRows(filter: EventFilter, tab: StatusTab, limit: number) {
   const isOpen = tab === 'open'
   const order = isOpen || ['failed', 'pending', 'scheduled'].includes(tab) ? 'oldest' : 'newest'

@@ -118,7 +118,7 @@ function Refreshed() {
   )
 }
 
-/** Returns the address of the page for an event id, an aggregate id or an ordering key, or null if nothing matches. */
+/** Returns the URL for an event ID, aggregate ID or ordering key, or null if nothing matches. */
 async function find(text: string): Promise<string | null> {
   const hasEvents = async (filter: { readonly aggregateId: string } | { readonly orderingKey: string }) =>
     (await call('events', { filter, order: 'newest', limit: 1 })).answer.events.length > 0
@@ -127,7 +127,7 @@ async function find(text: string): Promise<string | null> {
   if (id !== null) return eventAddress(id)
   const uuid = parseUuid(text)
   const filters = [{ aggregateId: text }, { orderingKey: text }]
-  // Aggregate ids and ordering keys are often UUIDs too, and services usually write those in lower case.
+  // Aggregate IDs and ordering keys are often UUIDs too, and services usually write those in lowercase.
   if (uuid !== null && uuid !== text) filters.push({ aggregateId: uuid }, { orderingKey: uuid })
   // A bare number such as 4711 may stand for order-4711. An exact match takes precedence.
   if (/^\d+$/.test(text) && newest !== null && /\D\d+$/.test(newest)) filters.push({ aggregateId: newest.replace(/\d+$/, text) })

@@ -28,7 +28,7 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
   if (now.checks.length === 0) return { tone: 'unknown', text: 'Nothing was checked', more: heartbeat }
   const due = now.destinations.reduce((sum, one) => sum + one.due, 0)
   const text = due === 0 ? 'No backlog in the outbox' : 'All on time in the outbox'
-  // The console cannot see a consumer's queue, so good news must say how far it reaches.
+  // The console can't see consumer queues, so make clear that a healthy status doesn't cover them.
   const more = `${heartbeat} Consumers' queues and dead letters are not checked here.`.trim()
   const known = now.destinations.reduce((sum, one) => sum + one.acknowledged, 0)
   const bound = atLeast({ isPartial: areCountsLimited(now.destinations) })
@@ -37,7 +37,7 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
     : { tone: 'warn', text: `${text} but ${bound}${countText(known, 'acknowledged event')}`, more }
 }
 
-/** Says when the last relay pass ended. A relay that has a problem gets a card instead. */
+/** Describes when the last relay run finished. An unhealthy relay is shown as a problem card instead. */
 function heartbeatText({ checks, lastPassAtMs, aheadMs }: Overview): string {
   if (!checks.some(({ name, ok }) => name === 'relay' && ok)) return ''
   if (lastPassAtMs === null) return "The relay's first run is in progress."

@@ -4,14 +4,14 @@ import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
 import { countText, numberText, queuedText, shortAge } from './shared/format.js'
 
-/** Shows the totals of all destinations. */
+/** Shows totals across all destinations. */
 export function Totals({ now: { destinations, throughputs } }: { readonly now: Overview }) {
   const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0)
   const due = total(destinations.map((one) => one.due))
   const oldest = Math.max(0, ...destinations.map((one) => one.ageSeconds))
   const rates = throughputs.map((throughput) => {
     const backlog = destinations.find(({ destination }) => destination === throughput.destination)
-    // The deliveries before an outage or a pause predict nothing.
+    // The delivery rate before an outage can't predict when the backlog will drain.
     return backlog?.paused && throughput.secondsLeft !== 0 ? { ...throughput, secondsLeft: null } : throughput
   })
   const period = 'Over the last five minutes, or the last ten seconds at a destination with a backlog'

@@ -15,16 +15,16 @@ import { type DebeziumDestination, MAX_RECORD_BYTES } from './kind.js'
 import { feedShaper, isShaped } from './shape.js'
 
 const MAX_RECORDS = 100
-/** PostgreSQL's text cannot hold NUL, and would refuse the whole request for it. */
+/** PostgreSQL text can't contain NUL. A single NUL would fail the whole request. */
 const HEADER_LIMITS: HeaderLimits = { forbidden: /\0/ }
-/** The feed has no column for a replay id, and an inbox would skip the record without one. */
+/** The feed has no column for the replay ID, and without that ID an inbox would skip the record as a duplicate. */
 const UNMARKED_REPLAY: Refusal = {
   ok: false,
   code: 'ReplayUnmarked',
   reason: 'a raw or binary record of Debezium cannot carry a replay id: replay it without --again, or use format cloudevents',
 }
 
-/** Writes to the feed table what the trigger has left in the queue. Each request is one transaction. */
+/** Writes events that the trigger left in the queue to the feed table, using one transaction per request. */
 export const connect: Connect<DebeziumDestination> = (destination, { source, requestTimeoutMs, store }) => {
   if (store === undefined) throw new TypeError('a destination of type debezium needs the store of its outbox')
   const { topic, maxBytes } = destination

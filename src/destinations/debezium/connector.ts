@@ -6,11 +6,11 @@ export interface ConnectorOptions {
   readonly database: string
   readonly schema: string
   readonly installation: string | null
-  /** The name of the replication slot and of the publication on PostgreSQL. It is null on MySQL. */
+  /** The name of both the replication slot and the publication on PostgreSQL. Null on MySQL. */
   readonly slot: string | null
 }
 
-/** This is the body of `POST /connectors` in Kafka Connect's REST API. */
+/** The request body for `POST /connectors` in the Kafka Connect REST API. */
 export interface Connector {
   readonly name: string
   readonly config: Properties
@@ -19,9 +19,9 @@ export interface Connector {
 const DATABASE_USER = 'debezium'
 
 /**
- * Returns the one connector that serves all Debezium destinations of an outbox. Values in angle brackets are placeholders.
+ * Returns the connector shared by all of an outbox's Debezium destinations. Values in angle brackets are placeholders.
  *
- * @param shaped - those of the destinations that have mapped headers, bytes or tombstones
+ * @param shaped - the destinations with a custom record shape (see `isShaped`)
  */
 export function connectorFor(
   { database, schema, installation, slot }: ConnectorOptions,
@@ -41,7 +41,7 @@ export function connectorFor(
     'poll.interval.ms': '50',
     // Heartbeats keep the connector's position current while no events are written.
     'heartbeat.interval.ms': '10000',
-    // A missing topic, such as that of the heartbeats, would block the connector. It gets the broker's defaults.
+    // A missing topic, such as the heartbeat topic, would block the connector. Create topics with the broker's defaults.
     'topic.creation.default.partitions': '-1',
     'topic.creation.default.replication.factor': '-1',
     ...transformProperties(shaped),
@@ -49,7 +49,7 @@ export function connectorFor(
   return { name, config }
 }
 
-/** Returns the statements that prepare the database for the connector. Each must run in a transaction of its own. */
+/** Returns the statements that prepare the database for the connector. Each must run in a separate transaction. */
 export function connectorSetup({ schema, slot }: ConnectorOptions): readonly string[] {
   if (slot === null) {
     return [
@@ -73,7 +73,7 @@ function postgresProperties(name: string, database: string, schema: string, slot
     'slot.name': slot,
     'publication.name': slot,
     'publication.autocreate.mode': 'disabled',
-    // The connector must fail if its slot was replaced. If it continued behind the gap, no alarm would fire.
+    // Fail if the slot was recreated. Otherwise, the connector would skip the missed changes without triggering an alarm.
     'offset.mismatch.strategy': 'trust_offset',
     // A slot advances only when its publication has changes.
     'heartbeat.action.query': `SELECT "${schema}".hand_over_records('__debezium-heartbeat.${name}', '[{"value": "{}"}]')`,
@@ -83,7 +83,7 @@ function postgresProperties(name: string, database: string, schema: string, slot
 }
 
 function mysqlProperties(name: string, schema: string): Properties {
-  // Every reader of a binary log needs an id of its own.
+  // Each binary log reader requires a unique server ID.
   const serverId = 100_000 + createHash('sha256').update(`${name} ${schema}`).digest().readUIntBE(0, 3)
   return {
     'connector.class': 'io.debezium.connector.mysql.MySqlConnector',

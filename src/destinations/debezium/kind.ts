@@ -7,10 +7,10 @@ import { checkRecordOptions, recordProperties } from '../shared/kafka-options.js
 import { defineKind, commonProperties } from '../shared/kind.js'
 import { MAX_MAPPED_HEADERS } from './shape.js'
 
-/** A record that Kafka refuses stops the connector, so this stays below Kafka's default limits of about 1 MiB. */
+/** Below Kafka's default limits of about 1 MiB because a rejected record stops the connector. */
 export const MAX_RECORD_BYTES = 1_000_000
 
-/** The names appear in the connector's configuration, where a comma separates the items of a list and "${" begins a variable. */
+/** Header names appear in the connector configuration, where "," separates list items and "${" starts a variable. */
 const headerName = brokerHeaderName.regex(/^[^,$]*$/, 'must not contain "," or "$"')
 
 const schema = z.strictObject({

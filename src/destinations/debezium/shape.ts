@@ -1,17 +1,20 @@
-// The transforms of Kafka Connect take header names only from the connector's configuration, and choose records only by their
-// topic. So a shaped record is routed to `<topic>/<shape>` first. Its shape is a hash of the destination's header names, and one
-// digit for each possible header that says whether the record has it. A connector that does not know the hash cannot restore the
-// topic, and stops instead of publishing a wrong record.
+// Kafka Connect transforms can only read header names from the connector configuration and select records by topic. To work
+// around this, a shaped record is first routed to `<topic>/<shape>`. The shape consists of a hash of the destination's header
+// names and one presence bit per possible header. If the connector doesn't recognize the hash, it can't restore the topic name
+// and stops instead of publishing an incorrect record.
 
 import { createHash } from 'node:crypto'
 import type { ShapedFeedRecord } from '../../core/model/debezium.js'
 import { OWN_RECORD_HEADERS, type RecordOptions } from '../shared/kafka-options.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
 
-/** The feed has the columns `header_1` to `header_8`. */
+/** Limited by the feed's `header_1` to `header_8` columns. */
 export const MAX_MAPPED_HEADERS = 8
 
-/** Returns true if the trigger hand_over cannot write this destination's records, so that all its events wait for the relay. */
+/**
+ * Returns whether the destination needs records that the `hand_over` trigger can't build. If so, the relay handles all its
+ * events.
+ */
 export function isShaped({ format, contentType, headers = {}, ownHeaders, tombstones }: RecordOptions): boolean {
   return (
     format === 'binary' ||
@@ -22,12 +25,12 @@ export function isShaped({ format, contentType, headers = {}, ownHeaders, tombst
   )
 }
 
-/** Returns the mapped headers in the order of their columns. The configuration's order would not do, since Terraform loses it. */
+/** Returns the mapped header names in column order. They're sorted because Terraform doesn't preserve the configured order. */
 export function columnOrderOf({ headers = {} }: RecordOptions): readonly string[] {
   return Object.keys(headers).toSorted()
 }
 
-/** Returns the first part of a shape. */
+/** Returns the hash of the header names, which is the first part of a shape. */
 export function layoutOf(options: RecordOptions): string {
   return createHash('sha256').update(columnOrderOf(options).join(' ')).digest('hex').slice(0, 8)
 }

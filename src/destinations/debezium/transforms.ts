@@ -7,7 +7,7 @@ const STRING_CONVERTER = 'org.apache.kafka.connect.storage.StringConverter'
 const TRANSFORMS = 'org.apache.kafka.connect.transforms'
 const OWN_PLACEMENTS = 'content_type:header:content-type,event_id:header:eventId,event_type:header:eventType,traceparent:header'
 
-/** These turn a row of the feed into the record that a destination of type `kafka` would send. */
+/** Converts a feed row to the same record that a `kafka` destination would send. */
 const plainProperties: Properties = {
   'key.converter': STRING_CONVERTER,
   'value.converter': STRING_CONVERTER,
@@ -35,7 +35,7 @@ const plainProperties: Properties = {
   'predicates.traced.pattern': '.*/traced',
 }
 
-/** A transform of Kafka Connect that applies to the records whose topic matches a pattern. */
+/** A Kafka Connect transform that applies to topics matching a pattern. */
 interface Step {
   readonly name: string
   readonly type: string
@@ -61,7 +61,7 @@ export function transformProperties(shaped: readonly RecordOptions[]): Propertie
     ...plainProperties,
     'value.converter': 'io.debezium.converters.BinaryDataConverter',
     'value.converter.delegate.converter.type': STRING_CONVERTER,
-    // With these, the router's value is a structure. The steps take the headers and the value from it.
+    // Envelope fields make the router output a struct. Later steps extract the headers and value from it.
     'transforms.outbox.table.fields.additional.placement': [OWN_PLACEMENTS, ...columns.map((name) => `${name}:envelope`)].join(),
     // The log may still hold rows from before the migration that added the columns.
     'transforms.outbox.table.fields.additional.error.on.missing': 'false',
@@ -73,7 +73,7 @@ export function transformProperties(shaped: readonly RecordOptions[]): Propertie
   }
 }
 
-/** The router adds each of the relay's headers, even without a value. The step `dropTrace` already covers `traceparent`. */
+/** Drops the built-in headers that the router adds even when they have no value. `dropTrace` already handles `traceparent`. */
 function ownHeaderSteps(): Step[] {
   return OWN_RECORD_HEADERS.slice(0, -1).map((header, index) => ({
     name: `dropOwn${index + 1}`,
@@ -83,7 +83,7 @@ function ownHeaderSteps(): Step[] {
   }))
 }
 
-/** The steps add the headers in the order of the configuration. */
+/** Returns steps that add the mapped headers in the configured order. */
 function mappedHeaderSteps(layout: string, options: RecordOptions): Step[] {
   return Object.keys(options.headers ?? {}).map((header) => {
     const index = columnOrderOf(options).indexOf(header)
@@ -98,7 +98,7 @@ function mappedHeaderSteps(layout: string, options: RecordOptions): Step[] {
 
 function valueSteps(): Step[] {
   return [
-    // The connector's own heartbeats do not come from the router, and have no such field.
+    // Exclude the connector's own heartbeats, which bypass the router and don't have a `payload` field.
     {
       name: 'text',
       type: 'ExtractField$Value',

@@ -19,13 +19,13 @@ import { withoutInvocationTrace } from '../shared/trace-header.js'
 import { encodeEntry, type EventBridgeEntry } from './entry.js'
 import type { EventBridgeDestination } from './kind.js'
 
-/** Entries of a PutEvents (EventBridge quotas). */
+/** The maximum number of entries per PutEvents request (EventBridge quotas). */
 export const MAX_ENTRIES = 10
 
-/** The EventBridge errors that an event's content causes (user guide, "Handling failures with PutEvents"). */
+/** EventBridge errors caused by an event's content (user guide, "Handling failures with PutEvents"). */
 const EVENTBRIDGE_EVENT_FAULTS: EventFaults = {
   codes: new Set(['InvalidArgument', 'MalformedDetail', 'EntityTooLarge', 'RequestEntityTooLarge', 'Validation']),
-  // bus and source are settings
+  // The bus and source come from the configuration, not the event.
   installationFields: /event ?bus|endpoint|\bsource\b/i,
 }
 
@@ -41,12 +41,9 @@ export const connect: Connect<EventBridgeDestination> = (destination, { source, 
 }
 
 /**
- * An EventBridge client as the publisher needs it: one attempt a call, timeouts that throw.
+ * Creates an EventBridge client that doesn't retry and throws on timeout.
  *
- * @param overrides - region, credentials or endpoint, where the environment does not give them
- *
- * @example
- * const client = createEventBridgeClient({ requestTimeoutMs: 5000 })
+ * @param overrides - a region, credentials or endpoint to use instead of the environment's
  */
 export function createEventBridgeClient(
   settings: ClientSettings,
@@ -73,27 +70,21 @@ export async function describeBus(
       `the bus is of account ${account}, and account ${ownAccount} can describe only its own buses`,
     )
   }
-  // of its own account by its name: not all that speak EventBridge's API know a bus by its ARN here
+  // Look up same-account buses by name because some EventBridge implementations don't accept an ARN here.
   const name = account === undefined || account !== ownAccount ? bus : bus.replace(/^.*:event-bus\//, '')
   const { Arn } = await client.send(new DescribeEventBusCommand({ Name: name }), { abortSignal })
   return { arn: Arn, maxBytes: undefined }
 }
 
 export interface EventBridgePublisherOptions {
-  /** See `createEventBridgeClient`: a client that retries by itself would send neighbours twice. */
+  /** Use `createEventBridgeClient`. SDK retries could duplicate entries that were already accepted. */
   readonly client: Pick<EventBridgeClient, 'send'>
   readonly destination: EventBridgeDestination
-  /** `Source` of every entry and CloudEvents source of every message; must not begin with `aws.`. */
+  /** The default EventBridge `Source` and CloudEvents source. Must not start with `aws.`. */
   readonly source: string
 }
 
-/**
- * Publishes to one EventBridge bus by PutEvents.
- *
- * @example
- * const client = createEventBridgeClient({ requestTimeoutMs: 5000 })
- * const publisher = createEventBridgePublisher({ client, destination, source: 'orders' })
- */
+/** Creates a publisher that sends events to an EventBridge bus using PutEvents. */
 export function createEventBridgePublisher(options: EventBridgePublisherOptions): Publisher<EventBridgeEntry> {
   const { client, destination, source } = options
   const { maxBytes } = MESSAGE_LIMITS.eventbridge
@@ -114,10 +105,10 @@ export function createEventBridgePublisher(options: EventBridgePublisherOptions)
 }
 
 /**
- * A publisher that sends nothing: every request fails whole, as a fault of its destination. For a bus that does not exist,
- * since EventBridge would answer success and the events would be gone.
+ * Returns a publisher that fails every request with a destination fault instead of sending it. Used for a missing bus because
+ * EventBridge would report success and drop the events.
  *
- * @param reason - why, in one line
+ * @param reason - a one-line error message
  */
 export function withheld<Entry>(publisher: Publisher<Entry>, reason: string): Publisher<Entry> {
   return {

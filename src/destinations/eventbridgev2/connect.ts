@@ -14,13 +14,13 @@ import { MESSAGE_LIMITS } from '../shared/message-limits.js'
 import { withoutInvocationTrace } from '../shared/trace-header.js'
 import { CLIENT_MISSING, type EventBridgeV2Destination } from './kind.js'
 
-/** Entries of a PutEvents (API reference of the Custom Event Bus). */
+/** The maximum number of entries per PutEvents request (Custom Event Bus API reference). */
 export const MAX_ENTRIES = 100
 
-/** AWS lists no error codes for single entries. One that is not named here is retried, and fails no event by itself. */
+/** AWS doesn't document per-entry error codes. Codes that aren't listed here cause a retry instead of an immediate failure. */
 const EVENT_FAULTS: EventFaults = {
   codes: new Set(['InvalidInput', 'InvalidArgument', 'MalformedDetail', 'RequestEntityTooLarge', 'Validation']),
-  // The bus and the source are settings.
+  // The bus and source come from the configuration, not the event.
   installationFields: /event ?bus ?arn|\bsource\b/i,
 }
 
@@ -38,7 +38,7 @@ export const connect: Connect<EventBridgeV2Destination> = (destination, { source
   let loaded: Promise<LoadedClient> | undefined
   const load = (): Promise<LoadedClient> => (loaded ??= loadClient(eventBusArn, { requestTimeoutMs }))
 
-  // The bus accepts or rejects each entry on its own. So `keepsKeyOrder` stays off, and a request holds one event of each key.
+  // The bus accepts or rejects entries individually, so `keepsKeyOrder` is off and each request has at most one event per key.
   const publisher: Publisher<EventBridgeV2.PutEventsRequestEntry> = {
     resource: eventBusArn,
     limits: requestLimits(MAX_ENTRIES, limit),
@@ -63,7 +63,7 @@ export const connect: Connect<EventBridgeV2Destination> = (destination, { source
     async preflight() {
       await load()
     },
-    // This only raises the alarm. Unlike a classic bus, a missing one rejects events, so nothing needs to be withheld.
+    // This check only feeds the alarm. Unlike a classic bus, a missing Custom Event Bus rejects events, so sending is safe.
     async describe(abortSignal) {
       const { sdk, client } = await load()
       const { EventBusArn } = await client.send(new sdk.DescribeEventBusCommand({ EventBusArn: eventBusArn }), { abortSignal })

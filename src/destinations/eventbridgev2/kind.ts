@@ -4,7 +4,7 @@ import { keyArn, property } from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
 import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
 
-/** The error code of a relay process that lacks the optional client. */
+/** The error code reported when the optional SDK client isn't installed. */
 export const CLIENT_MISSING = 'EventBridgeV2ClientMissing'
 
 const busArn = z.string().regex(/^arn:[^:]+:events:[^:]+:\d{12}:event-busv2\/[A-Za-z0-9][A-Za-z0-9_.-]{0,255}\/[a-z0-9]{25}$/, {

@@ -2,15 +2,15 @@ import type { Clock } from '../../core/model/clock.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import { Signal } from '../../core/model/concurrency.js'
 
-/** Requests are pipelined up to this size in total, which hides the network's latency and risks few duplicates. */
+/** The maximum total size of pipelined requests. Large enough to hide network latency, but small enough to limit duplicates. */
 const MAX_PIPELINED_BYTES = 65_536
-/** Nothing is pipelined for this long after a throttle time, because any request may exceed the quota again. */
+/** How long to disable pipelining after throttling, when any request could exceed the quota again. */
 const NEAR_QUOTA_MS = 60_000
 
 /**
- * Decides when a request may be written to one broker. A broker reads one request of a connection at a time, and after one that
- * exceeds a quota it reads nothing for the throttle time. A request that waited in the socket would time out and still be written
- * later, so requests wait here, where giving up causes no duplicate.
+ * Controls when requests are sent to a broker. A broker reads one request at a time per connection, and stops reading for the
+ * throttle time when a quota is exceeded. A request waiting in the socket could time out and still be written later. Requests
+ * wait in this queue instead, where they can be abandoned without causing duplicates.
  */
 export class BrokerQueue {
   readonly #waiting: Signal[] = []
@@ -19,12 +19,12 @@ export class BrokerQueue {
 
   constructor(private readonly clock: Clock) {}
 
-  /** The time for which the broker still reads nothing. */
+  /** The remaining time until the broker resumes reading. */
   get throttleMs(): number {
     return Math.max(0, this.#throttledUntilMs - this.clock.nowMs())
   }
 
-  /** Waits for a request's turn, and returns false if that does not come by the deadline. After true, call `leave`. */
+  /** Waits until the request can be sent. Returns false if the deadline can't be met. Otherwise, the caller must call `leave`. */
   async enter(bytes: number, deadline: Deadline): Promise<boolean> {
     const changed = new Signal(this.clock)
     this.#waiting.push(changed)
@@ -42,7 +42,7 @@ export class BrokerQueue {
     }
   }
 
-  /** Ends a request, and records the throttle time of its response. */
+  /** Marks a request as complete and records the throttle time from its response. */
   leave(bytes: number, throttleTimeMs: number): void {
     this.#bytesInFlight -= bytes
     if (throttleTimeMs > 0) this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.clock.nowMs() + throttleTimeMs)

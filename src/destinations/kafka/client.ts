@@ -24,7 +24,7 @@ export async function loadClient(nodeVersion = process.versions.node): Promise<K
   return client
 }
 
-/** An application may have any version installed, but delivery depends on how this one connects and reports errors. */
+/** Rejects unsupported client versions because delivery relies on version-specific connection and error handling. */
 export function checkClientVersion(version = 'unknown'): void {
   const [major, minor = 0] = version.split('.').map(Number)
   if (major === 2 && minor >= 15) return

@@ -14,24 +14,24 @@ import { publishBatches, type Send } from './publish.js'
 import { type KafkaSecret, securityOptions } from './security.js'
 import { ServerList } from './server-list.js'
 
-/** What the parts of one request share. */
+/** State shared by the per-broker requests in one `publish` call. */
 interface Request {
   readonly opening: Promise<TopicProducer>
-  /** A part that has waited for its turn until then is not sent, because too little time would remain for the response. */
+  /** Batches still queued at this deadline aren't sent because there wouldn't be enough time for a response. */
   readonly sendBy: Deadline
   /** Rejects when the request's timeout expires. `timedOut` aborts at the same moment. */
   readonly timeout: Promise<never>
   readonly timedOut: AbortSignal
 }
 
-/** Keeps a destination's producer. It opens one for the first request, and replaces it after an error or a timeout. */
+/** Manages a destination's producer, opening it on first use and replacing it after an error or timeout. */
 export class Cluster {
   readonly #secret: SecretReader<KafkaSecret>
   readonly #servers: ServerList
-  /** Holds a queue for each leader, by its node id. */
+  /** One queue per leader, keyed by node ID. */
   readonly #queues = new Map<number, BrokerQueue>()
   #producer: Promise<TopicProducer> | undefined
-  /** Counts the requests that use each producer. A replaced one stays open for them, since other brokers may still answer. */
+  /** Active requests per producer. A replaced producer is kept open until they finish because other brokers may still respond. */
   readonly #requests = new Map<Promise<TopicProducer>, number>()
 
   constructor(
@@ -43,10 +43,13 @@ export class Cluster {
     this.#servers = new ServerList(splitServers(destination.bootstrapServers))
   }
 
-  /** One timeout covers connecting, waiting, sending and bisecting, so that no request starts when the lease may have expired. */
+  /**
+   * A single timeout covers connecting, waiting, sending and bisecting so that no request starts after the lease could have
+   * expired.
+   */
   async publish(messages: readonly Message<KafkaRecord>[]): Promise<PublishAnswer> {
     const sendBy = deadlineAfter(systemClock, this.requestTimeoutMs / 2)
-    // A broker that throttles would not answer a request for metadata either.
+    // Return early because a throttling broker wouldn't respond to a metadata request either.
     const throttleMs = Math.max(0, ...[...this.#queues.values()].map((queue) => queue.throttleMs))
     if (throttleMs > sendBy.remainingMs()) return throttled(throttleMs)
 
@@ -81,7 +84,7 @@ export class Cluster {
     }
   }
 
-  /** Closes every socket, and fails the requests that are still in flight. */
+  /** Closes all sockets, which fails any requests in flight. */
   close(): void {
     for (const opening of this.#requests.keys()) destroy(opening)
     this.#requests.clear()
@@ -89,7 +92,7 @@ export class Cluster {
     this.#servers.preferConfigured()
   }
 
-  /** Sends the batches of one leader when it is their turn, and returns the answer for each partition. It never throws. */
+  /** Queues and sends one leader's batches. Returns a result per partition and never throws. */
   async #sendToLeader(
     producer: TopicProducer,
     partitions: readonly Partition[],
@@ -136,7 +139,7 @@ export class Cluster {
     if (/^(Secret|KafkaAuth|KafkaTls)/.test(fault.code)) this.#secret.refresh()
     if (this.#producer === opening) {
       this.#producer = undefined
-      // The client would always ask the first server that accepts a connection, even if it is frozen.
+      // Rotate because the client always uses the first server that accepts a connection, even if that server is unresponsive.
       this.#servers.rotate()
     }
     return fault

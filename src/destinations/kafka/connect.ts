@@ -9,7 +9,7 @@ import { kafka, type KafkaDestination } from './kind.js'
 import { type KafkaRecord, recordEncoder } from '../shared/kafka-record.js'
 import { parseSecret } from './security.js'
 
-/** The largest claim fits into one request. */
+/** Large enough to send the largest claim in one request. */
 const MAX_RECORDS = 1000
 /** A request of this size fits the default `max.message.bytes`, even if all of it goes to one partition. */
 const MAX_BYTES = 1_048_576

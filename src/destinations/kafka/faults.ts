@@ -5,7 +5,7 @@ import { isTlsFailure } from '../shared/fault-codes.js'
 import { SecretError, secretFault } from '../shared/secret-reader.js'
 import type { KafkaErrorCode } from './kind.js'
 
-/** With these errors a broker refuses a partition's whole batch because of its content, and writes none of it. */
+/** Errors that mean the broker rejected a partition's entire batch because of its content. No records were written. */
 const CONTENT_ERRORS: Readonly<Record<string, KafkaErrorCode>> = {
   MESSAGE_TOO_LARGE: 'KafkaRecordTooLarge',
   RECORD_LIST_TOO_LARGE: 'KafkaRecordTooLarge',
@@ -22,14 +22,14 @@ const CLUSTER_ERRORS: Readonly<Record<string, KafkaErrorCode>> = {
   CLUSTER_AUTHORIZATION_FAILED: 'KafkaAuthorizationFailed',
 }
 
-/** The properties that the client's errors and those of Node.js may have. */
+/** Optional properties on Kafka client errors and Node.js errors. */
 interface ClientError extends Error {
   readonly code?: unknown
   readonly apiId?: string
   readonly response?: unknown
 }
 
-/** Classifies the error with which a broker answered one partition's batch. Its own text could quote a record. */
+/** Classifies a broker error for one partition. Omits the broker's message because it could quote a record. */
 export function partitionFault(errorName: string, partition: number): PublishAnswer {
   const reason = `the broker answered ${errorName} for partition ${partition}`
   const code = CONTENT_ERRORS[errorName]
@@ -37,7 +37,7 @@ export function partitionFault(errorName: string, partition: number): PublishAns
   return clusterFault(CLUSTER_ERRORS[errorName] ?? 'KafkaError', reason)
 }
 
-/** Asks all relays to wait, because they share the quota. Nothing was sent. */
+/** Returns a fault for an unsent request. It makes all relays back off because they share the quota. */
 export function throttled(throttleMs: number): DestinationFault {
   const retryAfterMs = Math.min(Math.ceil(throttleMs), MAX_RETRY_AFTER_MS)
   const reason = `the broker's quota is exceeded, so the relay waits ${Math.ceil(retryAfterMs / 1000)} s`
@@ -65,13 +65,16 @@ function codeOf(causes: readonly ClientError[]): KafkaErrorCode {
     isTlsFailure(String(code)) || /^(TLS handshake failed|Broker requires TLS)/.test(message)
   if (causes.some(isTls)) return 'KafkaTlsFailed'
   const errorName = causes.find(({ apiId }) => apiId !== undefined)?.apiId
-  // The client also calls it an authentication error if the connection breaks during the handshake.
+  // The client also reports an authentication error if the connection drops during the handshake.
   const isCut = causes.some(({ message }) => /^(Connection (closed|error)|Request timed out)/.test(message))
   if (!isCut && causes.some(({ code }) => code === 'PLT_KFK_AUTHENTICATION')) return 'KafkaAuthenticationFailed'
   return errorName === undefined ? 'KafkaUnavailable' : (CLUSTER_ERRORS[errorName] ?? 'KafkaError')
 }
 
-/** One partition can be down while others accept. `unclear` would then be charged to its events, so every fault is `busy`. */
+/**
+ * Always uses `busy` because one partition can be down while others work. `unclear` would use up attempts for that partition's
+ * events.
+ */
 function clusterFault(code: KafkaErrorCode, reason: string): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason }
 }

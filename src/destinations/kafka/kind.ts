@@ -7,7 +7,7 @@ import { isLoopback } from '../shared/endpoint-url.js'
 import { checkRecordOptions, recordProperties } from '../shared/kafka-options.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
 
-/** Kafka has no limit of its own. This one only catches mistakes. */
+/** A sanity check. Kafka itself doesn't limit the number of headers. */
 const MAX_HEADERS = 50
 
 const schema = z.strictObject({

@@ -7,27 +7,27 @@ export interface Broker {
   readonly port: number
 }
 
-/** What the cluster last said about one partition. A topic's partitions are listed by their number. */
+/** The latest metadata for a partition. Partition arrays are indexed by partition number. */
 export interface Partition {
   /** Undefined while the partition is offline. */
   readonly leader: Broker | undefined
   readonly inSyncReplicas: number
 }
 
-/** Holds the records of each partition. A broker writes all records of a partition's batch in order, or none. */
+/** Records grouped by partition. A broker writes each partition's batch atomically and in order. */
 export type Batches = ReadonlyMap<number, readonly Message<KafkaRecord>[]>
 
 /**
- * Assigns records to partitions, and returns the batches of each leader.
+ * Assigns records to partitions and groups the batches by leader.
  *
- * @param hash - returns the non-negative hash by which Kafka's Java producer chooses a key's partition
+ * @param hash - returns the non-negative key hash that Kafka's Java producer uses for partitioning
  */
 export function assign(
   messages: readonly Message<KafkaRecord>[],
   partitions: readonly Partition[],
   hash: (key: Buffer | undefined) => number,
 ): readonly Batches[] {
-  // The records without a key share one partition in each request, which keeps batches large.
+  // Send all of a request's unkeyed records to the same partition to keep batches large.
   const byKey = new Map<string | null, number>([[null, randomOnlinePartition(partitions)]])
   const byLeader = new Map<number | undefined, Map<number, Message<KafkaRecord>[]>>()
   for (const message of messages) {
@@ -39,7 +39,7 @@ export function assign(
   return [...byLeader.values()]
 }
 
-/** Returns true if the topic has another partition that this partition's error does not affect. */
+/** Returns whether the topic has another partition that is unaffected by this partition's error. */
 export function sparesOtherPartitions(code: string, index: number, partitions: readonly Partition[]): boolean {
   const { leader, inSyncReplicas = 0 } = partitions[index] ?? {}
   const others = partitions.filter((other, otherIndex) => otherIndex !== index && other.leader !== undefined)

@@ -17,9 +17,9 @@ import { causesOf, partitionFault } from './faults.js'
 import { assign, type Batches, type Broker, type Partition } from './partitions.js'
 
 const ACKS_ALL = -1
-/** New partitions are used after this time at the latest. A new leader is looked up as soon as the old one refuses. */
+/** The maximum delay before new partitions are used. Leader changes are picked up as soon as the old leader rejects a request. */
 const METADATA_MAX_AGE_MS = 60_000
-/** This is the largest value of `requestsInFlight`, so the client never queues a request. */
+/** Matches the maximum `requestsInFlight` so that the client never queues a request. */
 const MAX_IN_FLIGHT = 64
 
 interface ProducerSettings extends Pick<ConnectionOptions, 'tls' | 'sasl'> {
@@ -34,16 +34,15 @@ export interface Metadata {
 }
 
 export interface Produced {
-  /** The answer for each partition. */
+  /** The result for each partition. */
   readonly answers: ReadonlyMap<number, PublishAnswer>
-  /** The request has exceeded a quota, and the broker reads no other for this long. */
+  /** How long the broker stops reading requests because this request exceeded a quota. */
   readonly throttleTimeMs: number
 }
 
 /**
- * Writes to one topic: it makes one attempt, waits for all replicas, and reports each partition's result. It builds on the
- * client's connections and protocol, because the client's own producer hides the throttle time, and refuses the whole topic
- * while one partition has no leader.
+ * Writes to one topic with `acks=all` and no retries, reporting a result per partition. Uses the client's low-level API because
+ * its built-in producer hides the throttle time and fails the whole topic when any partition has no leader.
  */
 export class TopicProducer {
   readonly #client: KafkaClient
@@ -55,14 +54,14 @@ export class TopicProducer {
   constructor(client: KafkaClient, { topic, requestTimeoutMs, ...connection }: ProducerSettings) {
     this.#client = client
     this.#topic = topic
-    // The broker stops waiting for replicas first, so that it can still report the partitions that succeeded.
+    // Make the broker time out first so that it can still report the partitions that succeeded.
     this.#replicationTimeoutMs = Math.ceil(requestTimeoutMs * 0.8)
     this.#base = new client.Base({
       ...connection,
       clientId: 'outbox-relay',
       retries: 0,
       maxInflights: MAX_IN_FLIGHT,
-      // An unreachable bootstrap server leaves time for the next one.
+      // Leave time to try the next bootstrap server if one is unreachable.
       connectTimeout: Math.ceil(requestTimeoutMs / 2),
       requestTimeout: requestTimeoutMs,
     })
@@ -81,23 +80,23 @@ export class TopicProducer {
     return this.#metadata.reading
   }
 
-  /** Makes the next `lookUp` ask the cluster. */
+  /** Forces the next `lookUp` to fetch fresh metadata. */
   forgetMetadata(): void {
     this.#metadata = undefined
   }
 
-  /** Assigns records to partitions as Kafka's Java producer does, and returns the batches of each leader. */
+  /** Assigns records to the same partitions as Kafka's Java producer and groups the batches by leader. */
   assign(messages: readonly Message<KafkaRecord>[], partitions: readonly Partition[]): readonly Batches[] {
     return assign(messages, partitions, (key) => this.#client.compatibilityPartitioner({ topic: this.#topic }, key))
   }
 
-  /** Sends one request, unless `signal` aborts while it connects. It throws if the broker did not answer. */
+  /** Sends one request unless `signal` aborts while connecting. Throws if the broker doesn't respond. */
   async send(leader: Broker, batches: Batches, signal: AbortSignal): Promise<Produced> {
     const produce = await this.#api<produceV11.ProduceRequest, produceV11.ProduceResponse>('Produce')
     const connection = await fromCallback<Connection>((done) => this.#base[this.#client.kGetConnection](leader, done))
     signal.throwIfAborted()
     const topic = this.#topic
-    // The client writes null for a tombstone or a header without a value, although its types do not say so.
+    // The cast is safe. The client supports null record and header values even though its types don't allow them.
     const records = [...batches].flatMap(([partition, batch]) =>
       batch.map(({ entry: { key, value, headers } }) => ({ topic, partition, value, headers, ...(key && { key }) })),
     ) as MessageRecord[]
@@ -109,7 +108,7 @@ export class TopicProducer {
     return { answers, throttleTimeMs }
   }
 
-  /** Closes the sockets at once. The client alone would first wait until a frozen broker has read everything. */
+  /** Destroys the sockets immediately. The client's `close` would wait for an unresponsive broker to read all pending data. */
   destroy(): void {
     const sockets = [...this.#base.connections].map(([, { socket }]) => socket)
     this.#base.close(() => undefined)
@@ -139,13 +138,13 @@ export class TopicProducer {
     return { brokers, partitions }
   }
 
-  /** An open connection comes first, so that an unreachable bootstrap server is waited for only once. */
+  /** Prefers an open connection to avoid waiting for an unreachable bootstrap server again. */
   async #anyConnection(): Promise<Connection> {
     const [, open] = [...this.#base.connections].find(([, connection]) => connection.isConnected()) ?? []
     return open ?? fromCallback<Connection>((done) => this.#base[this.#client.kGetBootstrapConnection](done))
   }
 
-  /** Returns the newest version of a request that the cluster knows. */
+  /** Returns the newest version of an API that the cluster supports. */
   #api<Request extends unknown[], Response>(name: string): Promise<API<Request, Response>> {
     return fromCallback((done) => this.#base[this.#client.kGetApi](name, done))
   }
@@ -155,7 +154,10 @@ export class TopicProducer {
   }
 }
 
-/** Returns a response even if it has error codes. The client then throws, and the other partitions' results are in the error. */
+/**
+ * Returns the response even if it contains error codes. In that case, the client throws an error that includes the results for
+ * all partitions.
+ */
 async function withErrorCodes<Response>(request: Promise<Response>): Promise<Response> {
   try {
     return await request

@@ -5,14 +5,14 @@ import { partitionFault } from './faults.js'
 import type { Batches } from './partitions.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
 
-/** Sends one request to a leader, and returns the answer for each partition. It never throws. */
+/** Sends one request to a leader and returns a result per partition. Never throws. */
 export type Send = (batches: Batches) => Promise<ReadonlyMap<number, PublishAnswer>>
 
 /**
- * Sends each leader its batches. A batch that is refused for its content is bisected within its partition, because the other
- * partitions of the request have been written. For the same reason, the result is never a `request-fault`.
+ * Sends batches to their leaders. A batch rejected for its content is bisected within its partition because the other partitions
+ * have already been written. For the same reason, the result is never a `request-fault`.
  *
- * @param sparesOthers - whether the topic has other partitions that a partition's error does not affect
+ * @param sparesOthers - returns whether other partitions are unaffected by a partition's error
  */
 export async function publishBatches(
   messages: readonly Message<KafkaRecord>[],

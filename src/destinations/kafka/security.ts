@@ -13,12 +13,12 @@ const text = z.string().min(1).optional()
 const secretSchema = z.object({ username: text, password: text, ...tlsSecretProperties })
 
 export interface KafkaSecret {
-  /** The login with a password, if the destination uses one. */
+  /** The SASL options, if the destination uses password authentication. */
   readonly sasl?: SASLOptions | undefined
   readonly tls?: TlsSecret
 }
 
-/** @throws SecretError if the secret does not fit the destination. */
+/** @throws SecretError if the secret isn't valid for the destination. */
 export function parseSecret(destination: KafkaDestination, json: string, warn: Warn): KafkaSecret {
   const { username, password, ...tls } = parseJsonSecret(json, secretSchema, warn)
   const sasl = passwordLogin(destination, { username, password }, warn)
@@ -66,7 +66,7 @@ async function iamOptions(clusterArn: string): Promise<SASLOptions> {
     mechanism: 'OAUTHBEARER',
     // Tokens expire, so every connection and every reauthentication signs a new one.
     token: async () => (await generateAuthToken({ region })).token,
-    // A broker refuses a token with a JSON challenge (RFC 7628), which the client would take for success.
+    // Brokers reject a token by sending a JSON challenge (RFC 7628), which the client would treat as success.
     authBytesValidator(challenge, done) {
       done(challenge.includes('"status"') ? new Error('The broker refused the token.') : null, challenge)
     },

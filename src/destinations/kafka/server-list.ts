@@ -1,6 +1,6 @@
 import type { Broker } from './partitions.js'
 
-/** The servers to ask for metadata: the configured ones, and the brokers that the cluster named last. */
+/** The servers to query for metadata: the configured bootstrap servers and the most recently discovered brokers. */
 export class ServerList {
   #servers: readonly string[]
 
@@ -12,7 +12,7 @@ export class ServerList {
     return [...this.#servers]
   }
 
-  /** Adds the cluster's brokers, and drops those that have left it. The order of the others stays. */
+  /** Adds new brokers and removes discovered brokers that have left the cluster, preserving the existing order. */
   remember(brokers: readonly Broker[]): void {
     const current = brokers.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`)
     const kept = this.#servers.filter((server) => this.configured.includes(server) || current.includes(server))
@@ -24,7 +24,7 @@ export class ServerList {
     this.#servers = [...this.#servers.slice(1), ...this.#servers.slice(0, 1)]
   }
 
-  /** Moves the configured servers to the front, so that the relay follows a name that now points to another cluster. */
+  /** Moves the configured servers to the front so that the relay follows a DNS change to another cluster. */
   preferConfigured(): void {
     this.#servers = [...new Set([...this.#servers.filter((server) => this.configured.includes(server)), ...this.#servers])]
   }

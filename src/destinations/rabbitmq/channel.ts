@@ -3,10 +3,10 @@ import type { EntryAnswer } from '../../core/model/outcome.js'
 import type { RabbitmqEntry } from './entry.js'
 import { NACKED, unroutable } from './faults.js'
 
-/** Collects the broker's answers as they arrive, so that they are kept if the rest of the request fails. */
+/** Collects the broker's responses as they arrive so that they aren't lost if the rest of the request fails. */
 export type Answers = Map<RabbitmqEntry, EntryAnswer>
 
-/** A confirm channel that serves one request at a time, because an error closes it for every message in flight. */
+/** A confirm channel. It handles one request at a time because a channel error fails every message in flight. */
 export class PublishChannel {
   readonly #channel: ConfirmChannel
   readonly #returnedIds = new Set<unknown>()
@@ -16,11 +16,11 @@ export class PublishChannel {
     this.#channel = channel
     channel.on('return', ({ properties }: Message) => this.#returnedIds.add(properties.messageId))
     channel.on('error', (error: Error) => (this.#closedBy = error))
-    // This must run before amqplib's own listener, which fails the open confirmations in the same way as a nack.
+    // Run before amqplib's listener, which fails pending confirmations in a way that's indistinguishable from a nack.
     channel.prependListener('close', () => (this.#closedBy ??= new Error('the connection closed before the broker confirmed')))
   }
 
-  /** Publishes the entries, and waits for their confirmations. Throws if the channel closes. */
+  /** Publishes the entries and waits for confirmation. Throws if the channel closes. */
   async publish(exchange: string, entries: readonly RabbitmqEntry[], answers: Answers): Promise<void> {
     await Promise.all(entries.map((entry) => this.#publishOne(exchange, entry, answers)))
     if (this.#closedBy !== undefined) throw this.#closedBy
@@ -30,7 +30,7 @@ export class PublishChannel {
     const { messageId } = entry.options
     return new Promise((resolve) => {
       this.#channel.publish(exchange, entry.routingKey, entry.body, entry.options, (error: unknown) => {
-        // The broker acknowledges an unroutable message too, after it has returned it.
+        // Check for a return first because the broker also acknowledges unroutable messages after returning them.
         if (this.#returnedIds.delete(messageId)) answers.set(entry, unroutable(entry))
         else if (error === null) answers.set(entry, { kind: 'accepted', messageId })
         else if (this.#closedBy === undefined) answers.set(entry, NACKED)

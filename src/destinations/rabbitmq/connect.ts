@@ -10,7 +10,7 @@ import { parseLogin } from './login.js'
 import { sendRequest } from './request.js'
 import { loadClient, Session } from './session.js'
 
-/** AMQP has no batches. A request is this many messages whose confirmations are awaited together. */
+/** AMQP doesn't support batches, so a request publishes up to this many messages and awaits their confirmations together. */
 const MAX_ENTRIES = 100
 
 export const connect: Connect<RabbitmqDestination> = (destination, options) => {

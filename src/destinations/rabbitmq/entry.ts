@@ -7,7 +7,10 @@ import { outerReplayId, withReplayId } from '../shared/replay-id.js'
 import { prepareVerbatim, type VerbatimOptions } from '../shared/verbatim-message.js'
 import { type RabbitmqDestination, SHORT_STRING_BYTES } from './kind.js'
 
-/** A message's properties must fit one frame, or the broker closes the connection. Since RabbitMQ 4.1 a frame has at least 8,192 bytes. */
+/**
+ * The broker closes the connection if a message's properties exceed one frame. Since RabbitMQ 4.1, the frame limit is at least
+ * 8,192 bytes.
+ */
 const HEADER_LIMITS: HeaderLimits = { maxBytes: 6000 }
 
 export interface RabbitmqEntry {
@@ -16,7 +19,7 @@ export interface RabbitmqEntry {
   readonly options: Options.Publish & { readonly messageId: string }
 }
 
-/** Encodes an event. Only mapped headers leave the body, because RabbitMQ routes by headers such as `CC`. */
+/** Encodes an event. Custom event headers become AMQP headers only if mapped because headers such as `CC` affect routing. */
 export function encodeEntry(
   event: OutboundEvent,
   { routingKey, mandatory = true }: Pick<RabbitmqDestination, 'routingKey' | 'mandatory'>,

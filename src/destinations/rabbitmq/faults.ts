@@ -7,14 +7,14 @@ import { SecretError, secretFault } from '../shared/secret-reader.js'
 import type { RabbitmqEntry } from './entry.js'
 import type { RabbitmqErrorCode } from './kind.js'
 
-/** One of the bound queues is full or unavailable, which says nothing about other routing keys. */
+/** A nack means that a bound queue is full or unavailable. Other routing keys may still work. */
 export const NACKED: EntryAnswer = {
   ...brokerFault('RabbitMQNack', 'a queue that is bound to the exchange rejected the message'),
   kind: 'refused',
   partlyDelivered: true,
 }
 
-/** The fault is `busy`, so that it is never charged to the events that happened to be in flight. */
+/** Uses `busy` so that the fault doesn't count against the events that happened to be in flight. */
 export function brokerFault(code: RabbitmqErrorCode, reason: string): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason }
 }
@@ -23,7 +23,7 @@ export function unroutable({ routingKey }: RabbitmqEntry): EntryAnswer {
   return refusedRoutingKey('RabbitMQUnroutable', `no queue is bound for the routing key ${JSON.stringify(routingKey)}`)
 }
 
-/** Returns the refusal of a message that causes the error which closed a channel, or undefined if the message is innocent. */
+/** Returns a rejection if this message would cause the error that closed the channel, or undefined otherwise. */
 export function blame(error: unknown, { body, routingKey }: RabbitmqEntry): EntryAnswer | undefined {
   const { reason } = describeFailure(error)
   const maxBytes = Number(/message size \d+ is larger than (?:configured )?max size (\d+)/.exec(reason)?.[1] ?? Infinity)
@@ -34,7 +34,7 @@ export function blame(error: unknown, { body, routingKey }: RabbitmqEntry): Entr
   return reason.includes(`access to topic '${routingKey}' in`) ? refusedRoutingKey('RabbitMQAccessRefused', reason) : undefined
 }
 
-/** Classifies an error that ended a connection or a channel, or kept it from opening. */
+/** Classifies an error that closed a connection or channel, or prevented it from opening. */
 export function classifyFailure(error: unknown): DestinationFault {
   if (error instanceof SecretError) return secretFault(error)
   const { code, reason } = describeFailure(error)
@@ -51,7 +51,7 @@ export function classifyFailure(error: unknown): DestinationFault {
   return brokerFault('RabbitMQUnavailable', reason)
 }
 
-/** The event is retried, since a binding or permission may be on its way. */
+/** Uses `unclear` so that the event is retried. The binding or permission may be added shortly. */
 function refusedRoutingKey(code: RabbitmqErrorCode, reason: string): EntryAnswer {
   return { kind: 'refused', fault: 'unclear', code, reason }
 }

@@ -15,14 +15,14 @@ const shortString = z
   .refine((text) => Buffer.byteLength(text) <= SHORT_STRING_BYTES, `must have at most ${SHORT_STRING_BYTES} bytes`)
 
 const OWN_HEADERS = ['eventId', 'eventType', 'orderingKey', 'traceparent']
-/** The broker routes by `CC` and `BCC`, and keeps its own records in the others. */
+/** The broker uses `CC` and `BCC` for routing, and the rest for its own bookkeeping. */
 const BROKER_HEADERS =
   /^(b?cc|x-(death|(first|last)-death-.*|(delivery|acquired)-count|stream-offset|received-from|shovelled.*))$/i
 const MAX_HEADERS = 50
 
 const headerName = brokerHeaderName.refine((name) => !BROKER_HEADERS.test(name), 'must not be one that RabbitMQ reserves')
 
-/** The message does not show the path and the query, so this names what is wrong in them. */
+/** Describes problems in the URL's path or query, which are redacted in the error message. */
 function explainUrl({ href, pathname, searchParams }: URL): string | undefined {
   // An unescaped character in a password can turn the rest of it into the path or the query.
   if (href.includes('@')) return undefined

@@ -7,12 +7,12 @@ const text = z.string().min(1).optional()
 const secretSchema = z.object({ username: text, password: text, ...tlsSecretProperties })
 
 export interface Login {
-  /** Without a user, the broker takes its name from the client certificate. */
+  /** If undefined, the broker reads the username from the client certificate. */
   readonly user: { readonly username: string; readonly password: string } | undefined
   readonly tls: TlsSecret
 }
 
-/** @throws SecretError if the secret cannot log in to the broker at `url`. */
+/** @throws SecretError if the secret doesn't contain usable credentials for `url`. */
 export function parseLogin(url: string, json: string, warn: Warn): Login {
   const { username, password, ...secret } = parseJsonSecret(json, secretSchema, warn)
   const usesTls = new URL(url).protocol === 'amqps:'
@@ -30,7 +30,7 @@ export function parseLogin(url: string, json: string, warn: Warn): Login {
     warnOfUnusedTls(secret, 'Use amqps://', warn)
     return { user, tls: {} }
   }
-  // The password may be all that the broker asks for, so these properties can have another purpose in a shared secret.
+  // Only warn here. The password may be sufficient, and a shared secret may use `cert` and `key` for something else.
   if ((secret.cert ?? secret.key) !== undefined && !isKeyPair(secret)) {
     warn('"cert" and "key" in the secret are ignored, because they are not a PEM certificate and its private key')
     return { user, tls: tlsOptions({ ca: secret.ca }, warn) }

@@ -12,12 +12,12 @@ export async function sendRequest(
   entries: readonly RabbitmqEntry[],
   timeoutMs: number,
 ): Promise<PublishAnswer> {
-  // Whatever is written to a blocked connection arrives when the alarm ends, so each retry would become a duplicate.
+  // Data written to a blocked connection is delivered when the broker's alarm clears, so each retry would create a duplicate.
   if (session.blockedReason !== undefined) return blocked(session.blockedReason)
   const answers: Answers = new Map()
   const unanswered = (): readonly RabbitmqEntry[] => entries.filter((entry) => !answers.has(entry))
 
-  /** If certain messages close the channel, they are refused, and the unconfirmed others are sent again without them. */
+  /** If specific messages cause the channel to close, rejects them and resends the other unconfirmed messages. */
   async function publishAll(signal: AbortSignal): Promise<DestinationFault | null> {
     for (let open = entries; open.length > 0 && !signal.aborted; open = unanswered()) {
       try {
@@ -38,7 +38,7 @@ export async function sendRequest(
   return { kind: 'answered', entries: entries.map((entry) => answers.get(entry) ?? unconfirmed) }
 }
 
-/** Records the refusal of each entry that causes this error, and returns their number. */
+/** Marks the entries that cause this error as rejected and returns how many there are. */
 function refuseCulprits(error: unknown, entries: readonly RabbitmqEntry[], answers: Answers): number {
   const answered = answers.size
   for (const entry of entries) {
@@ -48,7 +48,7 @@ function refuseCulprits(error: unknown, entries: readonly RabbitmqEntry[], answe
   return answers.size - answered
 }
 
-/** A connection that hangs is destroyed. A blocked one is kept, because the broker announces the end of the alarm on it. */
+/** Destroys an unresponsive connection. A blocked connection is kept open to receive the broker's `unblocked` notification. */
 function giveUp(session: Session, timeoutMs: number): DestinationFault {
   if (session.blockedReason !== undefined) return blocked(session.blockedReason)
   session.destroy()

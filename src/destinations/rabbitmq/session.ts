@@ -5,7 +5,7 @@ import { withinTimeout } from '../shared/timeout.js'
 import { PublishChannel } from './channel.js'
 import type { Login } from './login.js'
 
-/** A broker that does not acknowledge the end of a connection within this time is disconnected. */
+/** How long to wait for a graceful close before destroying the socket. */
 const CLOSE_TIMEOUT_MS = 500
 
 type Client = Pick<typeof Amqp, 'connect' | 'credentials'>
@@ -18,7 +18,7 @@ export async function loadClient(): Promise<Client> {
   return loaded.default ?? loaded
 }
 
-/** One connection with its idle channels. It never reconnects: the publisher replaces a session that has ended. */
+/** A connection and its idle channels. Sessions never reconnect. Instead, the publisher replaces a closed session. */
 export class Session {
   /** Aborting this destroys the socket, at any stage of the connection. */
   readonly #socket = new AbortController()
@@ -35,12 +35,12 @@ export class Session {
     return this.#socket.signal.aborted
   }
 
-  /** Says why the broker has stopped reading from this connection, or is undefined while it reads. */
+  /** The reason the broker blocked this connection, or undefined if it isn't blocked. */
   get blockedReason(): string | undefined {
     return this.#blockedReason
   }
 
-  /** Lends a channel to `use`. If that throws, the channel has closed, and is not used again. */
+  /** Calls `use` with a pooled channel. If `use` throws, the channel has closed and isn't returned to the pool. */
   async withChannel(use: (channel: PublishChannel) => Promise<void>): Promise<void> {
     const connection = await this.#connection
     const channel = this.#idleChannels.pop() ?? this.#openChannel(connection)
@@ -59,8 +59,8 @@ export class Session {
 
   async #openChannel(connection: Amqp.ChannelModel): Promise<PublishChannel> {
     const channel = await connection.createConfirmChannel()
-    // The replacement is opened before amqplib frees this channel's number. Under the same number, its opening could overtake
-    // the frames that are still buffered for this one, and the broker would not answer it.
+    // Open the replacement before amqplib frees this channel's number. If the number were reused, the open request could overtake
+    // frames still buffered for the old channel, and the broker wouldn't respond.
     channel.once('error', () => {
       const replacement = this.#openChannel(connection)
       replacement.catch(() => this.destroy())
@@ -80,7 +80,7 @@ export class Session {
       clientProperties: { connection_name: 'outbox-relay' },
       ...(login === undefined ? {} : { ...login.tls, credentials: credentialsOf(amqp, login) }),
     }
-    // Older versions of amqplib default to a frame size that RabbitMQ 4.1 refuses.
+    // Older versions of amqplib default to a frame size that RabbitMQ 4.1 rejects.
     const connection = await amqp.connect(`${url}?frameMax=131072`, options)
     connection.on('error', () => this.destroy())
     connection.on('close', () => this.destroy())

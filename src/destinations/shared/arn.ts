@@ -1,20 +1,20 @@
-/** The account that an ARN or a queue's URL names; undefined if it names none (a bus by its name alone). */
+/** Returns the account ID in an ARN or queue URL, or undefined for other values, such as a bus name. */
 export function accountIn(resource: string | undefined): string | undefined {
   return /^arn:[^:]*:[^:]*:[^:]*:(\d{12}):/.exec(resource ?? '')?.[1] ?? /^https?:\/\/.*\/(\d{12})\//.exec(resource ?? '')?.[1]
 }
 
-/** Returns the client option for the region in an ARN or a queue's URL. Without one, the AWS SDK's default region applies. */
+/** Returns the `region` client option for an ARN or queue URL. If there is no region, the AWS SDK's default applies. */
 export function regionOptionOf(resource: string): { readonly region?: string } {
   const region = /^(?:arn:[^:]*:[^:]*:|https:\/\/sqs\.)([a-z]+(?:-[a-z]+)+-\d+)[:.]/.exec(resource)?.[1]
   return region === undefined ? {} : { region }
 }
 
-/** Tells whether a value is the ARN of a classic bus, the kind that has rules. */
+/** Returns whether a value is the ARN of a classic (rule-based) bus. */
 export function isClassicBusArn(value: unknown): boolean {
   return typeof value === 'string' && /^arn:.*:event-bus\//.test(value)
 }
 
-/** Tells whether a value is the ARN of a Custom Event Bus, which has subscribers and an API of its own. */
+/** Returns whether a value is the ARN of a Custom Event Bus, which uses subscribers and a separate API. */
 export function isV2BusArn(value: unknown): boolean {
   return typeof value === 'string' && /^arn:.*:event-busv2\//.test(value)
 }

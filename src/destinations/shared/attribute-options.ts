@@ -12,7 +12,7 @@ const attributeName = z
   .regex(/^[\w-]+(\.[\w-]+)*$/, 'must be letters, digits, "-" or "_", with single periods between them')
   .refine((name) => !/^(aws|amazon)\./i.test(name), 'must not begin with "AWS." or "Amazon.", which AWS reserves')
 
-/** The properties that SQS and SNS have beside the common ones. */
+/** Additional properties for SQS and SNS destinations. */
 export const attributeProperties = {
   headers: headersProperty({
     term: 'message attributes',
@@ -30,7 +30,7 @@ export const attributeProperties = {
 
 export type AttributeOptions = z.output<z.ZodObject<typeof attributeProperties>>
 
-/** Returns those of `attributeProperties` that a destination sets. */
+/** Picks the `attributeProperties` that are set on a destination. */
 export function attributeOptionsOf({ headers, messageGroupId }: AttributeOptions): AttributeOptions {
   return { ...(headers && { headers }), ...(messageGroupId && { messageGroupId }) }
 }

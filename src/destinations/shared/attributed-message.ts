@@ -13,7 +13,7 @@ type Attributes = Record<string, { readonly DataType: 'String'; readonly StringV
 export interface AttributedMessage {
   readonly text: string
   readonly attributes: Readonly<Attributes>
-  /** As both services count: the text; names, types and values of the attributes. */
+  /** The size as SQS and SNS calculate it: the body plus each attribute's name, type and value. */
   readonly bytes: number
   readonly droppedHeaders: number
   /** The event's own X-Ray trace header, if it has one. */
@@ -30,7 +30,7 @@ export interface AttributedMessageOptions {
   readonly limit: ByteLimit
 }
 
-/** Encodes an event as text and attributes, or says why the queue or topic can never take it. */
+/** Encodes an event as a body and attributes, or returns the reason it can't be sent. */
 export function attributedMessage(
   event: OutboundEvent,
   { service, taker, format, headers, source, limit }: AttributedMessageOptions,
@@ -55,7 +55,7 @@ export function attributedMessage(
     traceparent: encoded.header('traceparent'),
     ...Object.fromEntries(withReplayId(withValues(mapped), outerReplayId(event, format))),
   })
-  // Only a replay id can exceed the limit, and a consumer can do without the trace.
+  // Only the replay ID can push the count over the limit. Drop the trace context because consumers don't depend on it.
   if (Object.keys(attributes).length > MAX_ATTRIBUTES) delete attributes['traceparent']
   const bytes = Buffer.byteLength(text) + attributeBytes(attributes)
   if (bytes > limit.bytes) return tooLarge(bytes, limit, taker)
@@ -65,7 +65,7 @@ export function attributedMessage(
 function stringAttributes(values: Readonly<Record<string, string | undefined>>): Attributes {
   const attributes: Attributes = {}
   for (const [name, value] of Object.entries(values)) {
-    // Both services refuse an attribute that is empty.
+    // Both services reject empty attributes.
     if (value !== undefined && value !== '') attributes[name] = { DataType: 'String', StringValue: value }
   }
   return attributes

@@ -1,7 +1,7 @@
 import type { EntryAnswer } from '../../core/model/outcome.js'
 import { refusedEntry, type EventFaults } from './classify.js'
 
-/** The answer of SQS and SNS to a batch: two lists, each of which is undefined if nothing is in it. */
+/** An SQS or SNS batch response. Empty lists may be omitted. */
 export interface BatchAnswer {
   readonly Successful?: readonly { readonly Id?: string | undefined; readonly MessageId?: string | undefined }[] | undefined
   readonly Failed?:
@@ -14,12 +14,15 @@ export interface BatchAnswer {
     | undefined
 }
 
-/** An entry's Id within its request: its index, because an event id may be of any length and need not be unique in a batch. */
+/** Uses the index as the batch entry ID because event IDs aren't guaranteed to be short enough or unique within a batch. */
 export function entryId(index: number): string {
   return String(index)
 }
 
-/** One answer per entry, by Id. An entry in neither list is missing; one in both is refused, since a duplicate is better than a loss. */
+/**
+ * Matches results to entries by ID. An entry in neither list is `missing`. An entry in both lists is treated as rejected because
+ * a duplicate is better than a lost event.
+ */
 export function answersById(faults: EventFaults, answer: BatchAnswer, entries: number): EntryAnswer[] {
   const byId = new Map<string | undefined, EntryAnswer>()
   for (const { Id, MessageId } of answer.Successful ?? []) byId.set(Id, { kind: 'accepted', messageId: MessageId ?? '' })

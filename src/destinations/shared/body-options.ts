@@ -6,7 +6,7 @@ const MEDIA_TYPE = /^[\w!#$&^.+-]+\/[\w!#$&^.+-]+( *;[\x20-\x7e]*[\x21-\x7e])?$/
 /** AMQP's limit for a property. */
 const MAX_CONTENT_TYPE_CHARACTERS = 255
 
-/** The properties of the kinds whose messages can hold any bytes. Their `format` replaces the common one. */
+/** Properties for destinations that support binary messages. This `format` overrides the one in `commonProperties`. */
 export const bodyProperties = {
   format: formatProperty(z.enum(['cloudevents', 'raw', 'binary'])),
   contentType: property(

@@ -1,4 +1,4 @@
-// What the two APIs of EventBridge share: the fields of a PutEvents entry, and results that are matched by position.
+// Entry encoding and result matching shared by the two EventBridge PutEvents APIs.
 import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import type { EntryAnswer } from '../../core/model/outcome.js'
 import { REPLAY_ID_HEADER } from '../../core/model/received-event.js'
@@ -10,7 +10,7 @@ import { DETAIL_TYPE_CHARACTERS, TIME_BYTES } from './message-limits.js'
 import { messageText } from './message-text.js'
 import { outerReplayId } from './replay-id.js'
 
-/** The fields from which either bus builds the envelope that it delivers. */
+/** The fields that both bus types use to build the event envelope. */
 export interface BusEntry {
   readonly Source: string
   readonly DetailType: string
@@ -23,11 +23,11 @@ export interface BusEntryOptions<Fields> {
   readonly format: MessageFormat | undefined
   readonly source: string
   readonly limit: ByteLimit
-  /** Returns the fields that only one of the APIs has. They do not count towards the size. */
+  /** Returns API-specific fields, which don't count toward the entry size. */
   readonly ownFields: (header: (name: string) => string | undefined) => Fields
 }
 
-/** Encodes one event for a bus, or says why the bus can never take it. */
+/** Encodes an event for a bus, or returns the reason it can't be sent. */
 export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOptions<Fields>): Preparation<BusEntry & Fields> {
   const { format, source, limit } = options
   if (event.eventType.length > DETAIL_TYPE_CHARACTERS) {
@@ -52,7 +52,7 @@ export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOp
     DetailType: event.eventType,
     Detail: text.text,
     ...(rfc3339(event.createdAtMs) === null ? {} : { Time: new Date(event.createdAtMs) }),
-    // A raw payload does not say which event it is.
+    // A raw payload doesn't include the event ID, so send it in `Resources`.
     ...(raw ? { Resources: replayId === null ? [event.id] : [event.id, `${REPLAY_ID_HEADER}:${replayId}`] } : {}),
     ...options.ownFields((name) => text.header(name)),
   }
@@ -61,7 +61,7 @@ export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOp
   return { ok: true, droppedHeaders: text.droppedHeaders, message: { eventId: event.id, bytes, entry } }
 }
 
-/** This is EventBridge's own formula. */
+/** Calculates the entry size using EventBridge's documented formula. */
 function entryBytes(entry: BusEntry): number {
   const texts = [entry.Source, entry.DetailType, entry.Detail, ...(entry.Resources ?? [])]
   return texts.reduce((bytes, text) => bytes + Buffer.byteLength(text), entry.Time === undefined ? 0 : TIME_BYTES)
@@ -69,7 +69,7 @@ function entryBytes(entry: BusEntry): number {
 
 interface BusResult {
   readonly EventId?: string | undefined
-  /** Only the Custom Event Bus sets this. A duplicate is a success, which need not have an id. */
+  /** Only set by a Custom Event Bus. A deduplicated entry counts as a success but may not have an `EventId`. */
   readonly SuccessCode?: string | undefined
   readonly ErrorCode?: string | undefined
   readonly ErrorMessage?: string | undefined

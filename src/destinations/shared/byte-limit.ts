@@ -1,7 +1,7 @@
 import { LIMIT_SOURCE } from '../../core/model/stored-texts.js'
 import type { Publisher } from '../../core/ports/index.js'
 
-/** A size limit and its origin. Error messages name both. */
+/** A size limit and its origin. Error messages include both. */
 export interface ByteLimit {
   readonly bytes: number
   /** The origin of the limit, such as `its attribute MaximumMessageSize`. */
@@ -23,7 +23,7 @@ export function settingLimit(bytes: number | undefined): ByteLimit | undefined {
   return bytes === undefined ? undefined : { bytes, from: LIMIT_SOURCE.setting }
 }
 
-/** The smallest of these limits; of equal ones the first. */
+/** Returns the smallest limit. In a tie, the first one wins. */
 export function smallestLimit(first: ByteLimit, ...others: readonly (ByteLimit | undefined)[]): ByteLimit {
   return others.reduce<ByteLimit>((least, one) => (one !== undefined && one.bytes < least.bytes ? one : least), first)
 }
@@ -32,12 +32,12 @@ export function requestLimits(maxEntries: number, limit: ByteLimit): Publisher['
   return { maxEntries, maxBytes: limit.bytes, maxBytesFrom: limit.from }
 }
 
-/** Tells whether a publisher's limit is the attribute of its queue or topic, or the default of that attribute. */
+/** Returns whether a publisher's size limit comes from a queue or topic attribute, or from that attribute's default. */
 export function isSetAtDestination({ maxBytesFrom }: Publisher['limits']): boolean {
   return maxBytesFrom === LIMIT_SOURCE.attribute || maxBytesFrom === LIMIT_SOURCE.snsDefault
 }
 
-/** Why a message that is too large is refused, and what to do. */
+/** Returns the error for an oversized message. */
 export function tooLarge(
   bytes: number,
   limit: ByteLimit,
@@ -50,10 +50,10 @@ export function tooLarge(
   }
 }
 
-/** The attribute of queues and topics that says how many bytes they take. */
+/** The queue or topic attribute that holds the message size limit. */
 export const SIZE_ATTRIBUTE = 'MaximumMessageSize'
 
-/** The attribute as a number; undefined if it is absent or none that a service gives (1,024 to 1,048,576). */
+/** Parses the size attribute. Returns undefined if it's missing or outside the range that SQS and SNS allow. */
 export function parseBytes(attribute: string | undefined): number | undefined {
   const bytes = Number(attribute)
   return Number.isInteger(bytes) && bytes >= 1024 && bytes <= 1_048_576 ? bytes : undefined

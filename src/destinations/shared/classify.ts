@@ -1,25 +1,21 @@
 import type { EntryAnswer, Fault, PublishAnswer } from '../../core/model/outcome.js'
 import { isConfiguration, isThrottling, plainCode } from './fault-codes.js'
 
-/** The longest backoff that a destination can ask for, so that one mistaken response does not stop delivery for days. */
+/** Caps the backoff that a destination can request so that one bad response doesn't stop delivery for days. */
 export const MAX_RETRY_AFTER_MS = 3_600_000
 
-/** The errors with which a service rejects an event's content. Codes are normalized by `plainCode`. */
+/** Identifies service errors caused by an event's content. Codes are normalized by `plainCode`. */
 export interface EventFaults {
   /** The error codes that no retry can fix. */
   readonly codes: ReadonlySet<string>
   /**
-   * Matches a reason that names a field which the installation sets, the same for every event: then it is no event's fault,
-   * whatever the code.
+   * Matches error messages about fields that come from the configuration. These errors are never attributed to an event,
+   * regardless of the error code.
    */
   readonly installationFields: RegExp
 }
 
-/**
- * Classifies an entry that a service refused.
- *
- * @param senderFault - SQS and SNS: the service says that repeating it is pointless
- */
+/** Classifies a rejected batch entry. SQS and SNS set `senderFault` to indicate that a retry won't help. */
 export function refusedEntry(
   faults: EventFaults,
   entry: { readonly code: string | undefined; readonly message: string | undefined; readonly senderFault?: boolean | undefined },
@@ -36,12 +32,13 @@ function entryFault(faults: EventFaults, plain: string, reason: string, senderFa
 }
 
 /**
- * Classifies what an SDK client threw for a request.
+ * Classifies an error thrown by an SDK client.
  *
- * A status of 400 that no table knows may be an event's fault or not. Such a request is halved too, but an event that is refused alone
- * gets the fault `unclear`. So no event can block its destination, and no unknown fault of a destination can fail every event.
+ * An unrecognized 400 error may or may not be caused by an event. The request is bisected, and an event that is still rejected on
+ * its own gets an `unclear` fault. This prevents one event from blocking its destination, and prevents an unknown destination
+ * error from failing every event.
  *
- * @param entries - how many entries the request had
+ * @param entries - the number of entries in the request
  */
 export function failedRequest(faults: EventFaults, error: unknown, entries: number): PublishAnswer {
   const { codes, status, message } = readError(error)
@@ -51,10 +48,10 @@ export function failedRequest(faults: EventFaults, error: unknown, entries: numb
   const destinationFault = { kind: 'destination-fault', fault: 'unclear', code, reason } as const
   if (plain.some(isThrottling) || status === 429) return { ...destinationFault, fault: 'busy', throttled: true }
   if (plain.some(isConfiguration) || reason === 'Region is missing') return destinationFault
-  if (status === undefined || codes.includes('TimeoutError')) return { ...destinationFault, fault: 'busy' } // no answer, or not all of it
-  // none that could be read, or the service's own fault; 408 asks to come back
+  if (status === undefined || codes.includes('TimeoutError')) return { ...destinationFault, fault: 'busy' } // Missing or incomplete response
+  // Unreadable responses, server errors, access errors, wrong endpoints and timeouts aren't caused by an event.
   if (status < 400 || status >= 500 || [401, 403, 404, 405, 408].includes(status)) return destinationFault
-  const isAboutEvents = plain.some((name) => faults.codes.has(name)) || status === 413 // 413: it is too long
+  const isAboutEvents = plain.some((name) => faults.codes.has(name)) || status === 413 // Content Too Large
   if (isAboutEvents && faults.installationFields.test(reason)) return destinationFault
   if (!isAboutEvents && entries === 1) return { kind: 'answered', entries: [{ kind: 'refused', fault: 'unclear', code, reason }] }
   return { kind: 'request-fault', code, reason }
@@ -87,8 +84,8 @@ function readError(error: unknown): ReadError {
 }
 
 /**
- * The first line of a service's message (a signature mismatch goes on with the request's headers, session token included),
- * without values that a validation error quotes: they are the payload.
+ * Removes sensitive data from a service's error message. Keeps only the first line because signature errors go on to list the
+ * request headers, including the session token. Also strips values quoted by validation errors, which may be payloads.
  */
 function oneLine(message: string | undefined, fallback: string): string {
   const line = (message ?? '')

@@ -2,11 +2,11 @@ import { Agent } from 'node:https'
 
 /** Settings that every publisher's SDK client shares. */
 export interface ClientSettings {
-  /** A request without an answer for so long is given up; whether it arrived is unknown. Setting: `requestTimeoutMs`. */
+  /** How long to wait for a response. A request that times out may still have been delivered. */
   readonly requestTimeoutMs: number
 }
 
-/** A connection within a region stands in milliseconds; one that takes a second will not stand. */
+/** Connecting within a region takes milliseconds, so an attempt that takes a second is unlikely to succeed. */
 const CONNECTION_TIMEOUT_MS = 1000
 
 /**
@@ -16,12 +16,14 @@ const CONNECTION_TIMEOUT_MS = 1000
 const httpsAgent = new Agent({ keepAlive: true, maxSockets: Infinity })
 
 /**
- * One attempt a call: the relay decides about retries, because it alone knows what else was in the request. The timeouts
- * throw: without `throwOnRequestTimeout` the SDK merely warns when `requestTimeout` has passed, and that one ends with the
- * response's headers, so `socketTimeout` covers a body that stalls. The relay bounds the requests in flight; a pool of its
- * own (default 50 sockets) would let a slow destination keep the others waiting.
+ * Returns the SDK client options shared by all AWS publishers.
  *
- * The endpoint is the region's, or that of the standard variables `AWS_ENDPOINT_URL` and `AWS_ENDPOINT_URL_<SERVICE>`.
+ * SDK retries are disabled because the relay decides which events to resend. Without `throwOnRequestTimeout`, the SDK only logs a
+ * warning on timeout. `requestTimeout` stops applying when the response headers arrive, so use `withBodyDeadline` to cover the
+ * body. Sockets are unlimited because the relay already limits concurrency, and the default pool of 50 would let a slow
+ * destination starve the others.
+ *
+ * To override the regional endpoint, set `AWS_ENDPOINT_URL` or `AWS_ENDPOINT_URL_<SERVICE>`.
  */
 export function clientDefaults({ requestTimeoutMs }: ClientSettings) {
   return {

@@ -1,4 +1,4 @@
-/** Attributes of CloudEvents 1.0, and ours: no header may take their place. */
+/** Standard CloudEvents 1.0 attributes and the relay's extensions. Event headers can't override them. */
 const RESERVED = new Set([
   'specversion',
   'id',
@@ -24,18 +24,19 @@ const NAME_CHARACTERS = 20
 export interface ReducedHeaders {
   /** The values by attribute name, in the order of the headers. */
   readonly attributes: ReadonlyMap<string, string>
-  /** Headers that are not among them. */
+  /** The number of headers that couldn't be converted. */
   readonly dropped: number
 }
 
 /**
- * Reduces an event's headers to CloudEvents extension attributes: of a name only letters and digits of ASCII remain, in lower
- * case, the first 20 (`X-Correlation-Id` -> `xcorrelationid`). Dropped, and counted: a header whose name leaves nothing, or
- * is then an attribute of CloudEvents or ours, or that of an earlier header; and one whose value is not a string (its JSON
- * text could not be had without risking digits of a number). Headers that are no JSON object, which the table's CHECK
- * forbids, count as one.
+ * Converts an event's headers to CloudEvents extension attributes. Each name is reduced to its first 20 ASCII letters and digits
+ * in lowercase, so `X-Correlation-Id` becomes `xcorrelationid`.
  *
- * @param headers - the column as it is: JSON text, or null
+ * A header is dropped if its reduced name is empty, reserved or already used. Non-string values are also dropped because parsing
+ * can round large numbers. If `headers` isn't a JSON object, which the table's CHECK constraint normally prevents, it counts as
+ * one dropped header.
+ *
+ * @param headers - the JSON text from the `headers` column, or null
  */
 export function reduceHeaders(headers: string | null): ReducedHeaders {
   const attributes = new Map<string, string>()

@@ -1,7 +1,7 @@
 import type { OutboundEvent } from '../../core/model/event.js'
 import { reduceHeaders, type ReducedHeaders } from './cloud-event-headers.js'
 
-/** An event as JSON text, and how many of its headers could not come along. */
+/** An event encoded as JSON, with the number of headers that were dropped. */
 export interface EncodedEvent {
   readonly text: string
   readonly droppedHeaders: number
@@ -23,12 +23,11 @@ export type EventContent = Pick<
 >
 
 /**
- * An event as CloudEvents 1.0 in structured JSON. The payload is put in as it is, byte for byte, never parsed; only characters
- * that a destination forbids are written as their JSON escapes. Absent fields are left out. The order of the fields is
- * fixed: `specversion`, `id`, `source`, `type`, `time`, `subject`, `datacontenttype`, `partitionkey`, `eventversion`,
- * `replayid` (of a replay that is meant to have its effect again), then the headers as extension attributes (`reduceHeaders`), then `data`.
+ * Encodes an event as structured CloudEvents 1.0 JSON. The payload is inserted verbatim without parsing, except that characters a
+ * destination would reject are JSON-escaped.
  *
- * @param settings - `source`: the CloudEvents source of this installation
+ * Fields without a value are omitted. The order is fixed: built-in attributes, then headers as extension attributes (see
+ * `reduceHeaders`), then `data`. `replayid` is included only for `replay --again`.
  *
  * @example
  * cloudEvent(event, { source: 'orders' }).text
@@ -42,9 +41,9 @@ export function cloudEvent(
   return { text: escapeForbidden(verbatimCloudEvent(event, settings, headers)), droppedHeaders: headers.dropped }
 }
 
-/** Returns the same CloudEvent without escapes, for a destination that forbids no character. */
+/** Like `cloudEvent`, but without the extra escaping. Used for destinations that accept any character. */
 export function verbatimCloudEvent(event: EventContent, settings: { readonly source: string }, headers: ReducedHeaders): string {
-  // The column accepts an empty text, which CloudEvents does not allow as a subject.
+  // The column allows an empty string, but CloudEvents doesn't allow an empty subject.
   const subject = event.aggregateId === '' ? event.orderingKey : (event.aggregateId ?? event.orderingKey)
   const own = JSON.stringify({
     specversion: '1.0',
@@ -58,20 +57,20 @@ export function verbatimCloudEvent(event: EventContent, settings: { readonly sou
     eventversion: event.eventVersion,
     replayid: event.again ? (event.replayId ?? undefined) : undefined,
   })
-  // In the object above, a header whose name is a number would move to the front.
+  // Append headers as text because JavaScript would move numeric keys to the front of the object.
   let extensions = ''
   for (const [name, value] of headers.attributes) extensions += `,${JSON.stringify(name)}:${JSON.stringify(value)}`
   return `${own.slice(0, -1)}${extensions},"data":${event.payload}}`
 }
 
-/** The payload alone, for `format: 'raw'`; characters that a destination forbids are written as their JSON escapes. */
+/** Returns only the payload, for `format: 'raw'`. Characters that a destination would reject are JSON-escaped. */
 export function rawEvent(event: Pick<EventContent, 'payload'>): EncodedEvent {
   return { text: escapeForbidden(event.payload), droppedHeaders: 0 }
 }
 
 /**
- * A moment as RFC 3339 in UTC with milliseconds; null outside the years 0 to 9999, which a database can hold and RFC 3339
- * cannot write: a client's wild `created_at` must not keep its event from being sent.
+ * Formats a timestamp as RFC 3339 in UTC with milliseconds. Returns null outside the years 0 to 9999, which RFC 3339 can't
+ * represent. An out-of-range `created_at` must not prevent delivery.
  */
 export function rfc3339(epochMs: number): string | null {
   const date = new Date(epochMs)

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
 
-/** The documentation of a property, from which configuration.md and config.schema.json are generated. */
+/** Property documentation, used to generate configuration.md and config.schema.json. */
 export interface PropertyDoc {
   readonly doc: string
-  /** The default in words, or `required`. */
+  /** A description of the default, or `required`. */
   readonly otherwise: string
   /** The allowed values, if they cannot be derived from the schema. */
   readonly value?: string
@@ -26,7 +26,7 @@ export const topicArn = arn(
   'an SNS topic (arn:aws:sns:<region>:<account>:<name>)',
 )
 
-/** @throws ConfigurationError unless exactly one of the ARN of an existing resource and `create` is set. */
+/** @throws ConfigurationError unless exactly one of `config[arnKey]` and `config.create` is set. */
 export function requireArnOrCreate<Key extends string>(
   path: string,
   config: Partial<Record<NoInfer<Key> | 'create', unknown>>,

@@ -7,34 +7,34 @@ export interface ConnectOptions extends ClientSettings {
   readonly source: string
   /** The outbox's own database, for a kind that publishes through it. */
   readonly store?: DebeziumStore | undefined
-  /** Is told why the secret could not be read again, while the cached credentials stay in use. */
+  /** Called when refreshing the secret fails and the relay continues with cached credentials. */
   readonly onStaleSecret?: ((reason: string) => void) | undefined
-  /** Is told of a setting that has no effect, such as an unknown property of the secret. It may be told repeatedly. */
+  /** Called for a setting that has no effect, such as an unknown property in the secret. May be called repeatedly. */
   readonly onIgnoredSetting?: ((problem: string) => void) | undefined
 }
 
-/** One destination with its client. It is reused across relay passes. */
+/** A destination and its client, reused across relay runs. */
 export interface Connection {
   /**
-   * Loads the optional packages that this destination needs, without using the network. A relay process calls it when it
-   * starts, and exits if it throws a `ConfigurationError`. A Lambda never calls it.
+   * Loads the destination's optional packages without using the network. A relay process calls this at startup and exits on a
+   * `ConfigurationError`. Not called on Lambda.
    */
   preflight?(): Promise<void>
-  /** Reads whether the destination exists and how large its messages may be. It is called before a relay pass. */
+  /** Checks that the destination exists and reads its message size limit. Called before a relay run. */
   readonly describe?: Described['describe']
-  /** Set this if the service reports success for a missing destination, so that `describe` is called first and retried. */
+  /** Whether the service reports success for a missing destination. If true, `describe` is prioritized and retried. */
   readonly losesEventsIfMissing?: boolean
-  /** Returns the publisher for one relay pass. `state` is what `describe` has found. */
+  /** Returns the publisher for one relay run. `state` is based on the last `describe` result. */
   publisher(state: DestinationState | undefined): Publisher
   /**
-   * Closes the sockets when a relay pass ends, because they would not survive a frozen Lambda. The next request connects again.
-   * It returns promptly even if the server hangs, and never throws.
+   * Closes the sockets after a relay run because they wouldn't survive a Lambda freeze. The next request reconnects. Must return
+   * promptly even if the server hangs, and must not throw.
    */
   close?(): Promise<void>
 }
 
 /**
- * The type of `connect`, which each kind's connect.ts exports. It does no I/O: sockets are opened and secrets are read when
- * publishing, where a failure affects only this destination.
+ * The `connect` function exported by each kind's connect.ts. It must not perform I/O. Open sockets and read secrets while
+ * publishing so that a failure affects only this destination.
  */
 export type Connect<Settings> = (destination: Settings, options: ConnectOptions) => Connection

@@ -3,7 +3,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { arn, keyArn, property } from './config-property.js'
 import type { ErrorAdvice } from './kind.js'
 
-/** These properties say where a destination's credentials are. They never contain the credentials. */
+/** Properties that reference a destination's credentials. They never contain the credentials themselves. */
 export const credentialProperties = {
   secretArn: property(
     arn(
@@ -14,7 +14,7 @@ export const credentialProperties = {
     'none',
   ),
   keyArn: property(keyArn, 'The customer managed KMS key that encrypts the secret', 'none'),
-  // Upper case only, so that a secret that was pasted here is refused before it reaches a template or a log.
+  // Require uppercase so that an accidentally pasted secret is rejected before it reaches a template or log.
   secretEnv: property(
     z.string().regex(/^[A-Z_][A-Z0-9_]{0,127}$/, 'must be the name of an environment variable, in upper case'),
     'The environment variable that holds the credentials, in place of `secretArn`',
@@ -22,7 +22,7 @@ export const credentialProperties = {
   ),
 }
 
-/** Stands in for a secret's ARN that is known only at deployment. */
+/** A placeholder for a secret ARN that isn't resolved until deployment. */
 export const credentialPlaceholders = {
   secretArn: `arn:aws-us-gov:secretsmanager:ap-southeast-10:000000000000:secret:${'x'.repeat(519)}`,
 }
@@ -59,7 +59,7 @@ export function adviseOnSecret(code: string): ErrorAdvice | undefined {
   return Object.hasOwn(SECRET_ADVICE, code) ? SECRET_ADVICE[code as SecretErrorCode] : undefined
 }
 
-/** Quotes a name from a secret or a URL, unless it looks like a value that was pasted in its place. */
+/** Quotes a name from a secret or URL. Redacts it if it looks like an accidentally pasted secret value. */
 export function showName(name: string): string {
   return /^(?!whsec_)[A-Za-z_$][A-Za-z_. -]{0,39}\d{0,3}$/.test(name) ? `"${name}"` : '(not shown)'
 }

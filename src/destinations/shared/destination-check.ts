@@ -6,18 +6,18 @@ import { isAccessDenied, isMissing, plainCode } from './fault-codes.js'
 import { withinTimeout } from './timeout.js'
 
 /**
- * Short enough that every relay pass checks again. EventBridge reports success for a deleted bus, so events are lost until the
+ * Short enough that every scheduled run checks again. EventBridge reports success for a deleted bus, so events are lost until the
  * next check.
  */
 export const REFRESH_MS = 30_000
 
-/** A read takes milliseconds. One that hangs must not keep the pass, and so the other destinations, waiting for long. */
+/** Reads normally take milliseconds. A short timeout prevents a hanging read from delaying the other destinations. */
 export const READ_TIMEOUT_MS = 1000
 
 /** A 256 MB function can open only about 15 connections within the timeout, so a larger burst of reads would all time out. */
 const CONCURRENT_READS = 6
 
-/** How long that limit applies. Together with a read and its retry, it must fit in `MAX_DELAY_MS`. */
+/** How long `CONCURRENT_READS` applies. This time plus a read and its retry must fit in `MAX_DELAY_MS`. */
 const QUEUEING_MS = 1500
 
 /** The longest that hanging reads can delay a run. The shortest run lasts five seconds and still needs time to send. */
@@ -26,55 +26,51 @@ const MAX_DELAY_MS = 4000
 /** The attributes that a destination reports. */
 export interface Description {
   readonly arn: string | undefined
-  /** Bytes it takes; undefined if it does not say. */
+  /** The maximum message size in bytes, if the destination reports one. */
   readonly maxBytes: number | undefined
 }
 
-/** How to look at one destination. */
+/** A destination that can be checked. */
 export interface Described {
-  /** Its URL, ARN or name, as the configuration has it. */
+  /** The configured URL, ARN or name. */
   readonly resource: string
   /** Whether the service reports success for events sent to a missing destination. Only the check can prevent that loss. */
   readonly losesEventsIfMissing?: boolean | undefined
-  /** Throws what its client throws. */
+  /** Reads the destination's attributes. Client errors propagate to the caller. */
   describe(signal: AbortSignal, ownAccount: string | undefined): Promise<Description>
 }
 
 /** The result of the last check of a destination. */
 export interface DestinationState {
   readonly maxBytes: number | undefined
-  /** Why nothing can arrive where it should, in one line: it does not exist, or is another account's. undefined: not known to be so. */
+  /** A one-line error if the destination is known to be missing or in the wrong account. */
   readonly problem: string | undefined
 }
 
 const UNKNOWN: DestinationState = { maxBytes: undefined, problem: undefined }
 
 /**
- * Checks that destinations exist in the expected account, and reads their size limits. A result is cached for 30 seconds unless
- * the destination is missing. Destinations that would lose events are read first, and retried once.
+ * Checks that destinations exist in the expected account and reads their size limits. Results are cached for 30 seconds unless
+ * the destination is missing. Destinations that would lose events are read first and retried once.
  *
- * A read that fails changes nothing: what was read before holds. It is logged once, and again only after one that succeeded.
- * One that is refused for lack of permission clears the problem, so that it does not block delivery.
- *
- * @example
- * const check = new DestinationCheck(new Map([['mail', { resource: url, describe: (signal) => describeQueue(client, url, signal) }]]), systemClock)
- * const states = await check.states(telemetry, '111122223333')
+ * If a read fails, the previous result is kept. Only the first of consecutive failures is logged. An access denied error clears
+ * any known problem so that a missing read permission doesn't block delivery.
  */
 export class DestinationCheck {
   readonly #states = new Map<string, DestinationState>()
   readonly #unread = new Set<string>()
   #checkedAtMs = Number.NEGATIVE_INFINITY
 
-  /** @param destinations - by name */
+  /** @param destinations - the destinations to check, keyed by name */
   constructor(
     private readonly destinations: ReadonlyMap<string, Described>,
     private readonly clock: Pick<Clock, 'nowMs'>,
   ) {}
 
   /**
-   * States by destination, as far as they are known. Never throws.
+   * Returns the known states, keyed by destination name. Never throws.
    *
-   * @param ownAccount - whose a bus is that the configuration gives by its name alone; undefined: not known, so not checked
+   * @param ownAccount - the expected account for buses configured by name. If undefined, their account isn't checked.
    */
   async states(telemetry: Telemetry, ownAccount: string | undefined): Promise<ReadonlyMap<string, DestinationState>> {
     const now = this.clock.nowMs()
@@ -89,7 +85,7 @@ export class DestinationCheck {
     return this.#states
   }
 
-  /** Reads one destination at once, however recent its last check is. Never throws. */
+  /** Checks one destination immediately, bypassing the cache. Never throws. */
   async recheck(name: string, telemetry: Telemetry, ownAccount: string | undefined): Promise<DestinationState | undefined> {
     const destination = this.destinations.get(name)
     if (destination !== undefined) await this.#checkOne(name, destination, telemetry, ownAccount)
@@ -149,8 +145,8 @@ async function read(destination: Described, ownAccount: string | undefined): Pro
 }
 
 /**
- * Runs a few checks at a time for `QUEUEING_MS`, and then starts the rest. Those start one per turn of the event loop, so that a
- * relay that is short of CPU time handles the responses it has before it opens another connection. `check` must not reject.
+ * Limits concurrency for `QUEUEING_MS`, then starts the remaining checks one per event loop turn. This lets a CPU-constrained
+ * relay handle pending responses before opening another connection. `check` must not reject.
  */
 async function runStaggered<Item>(items: readonly Item[], check: (item: Item) => Promise<void>): Promise<void> {
   const waiting = [...items]

@@ -5,10 +5,10 @@ export function isLoopback({ hostname }: URL): boolean {
 }
 
 /**
- * Validates a URL without a user or password.
+ * Returns a schema for a URL without a username or password.
  *
- * @param rule - says what `isAllowed` checks, and begins with "must"
- * @param explain - may add a sentence about a URL that is not allowed
+ * @param rule - the error message to use if `isAllowed` fails, starting with "must"
+ * @param explain - returns an optional sentence to append to that message
  */
 export function endpointUrl(
   isAllowed: (url: URL) => boolean,

@@ -5,24 +5,27 @@ const OWN_ATTRIBUTE = 'raise the attribute MaximumMessageSize of the queue or to
 
 const inParentheses = (phrase: string): RegExp => new RegExp(`\\(${phrase}\\)`)
 
-/** Each pattern matches the code and text of the error of a message that exceeds a limit which somebody can raise. */
+/** Advice for limits that can be raised or avoided. Patterns are matched against `<code>: <message>`. */
 const LIMIT_ADVICE: readonly (readonly [RegExp, string])[] = [
   [inParentheses(LIMIT_SOURCE.attribute), OWN_ATTRIBUTE],
   [inParentheses(LIMIT_SOURCE.snsDefault), `${OWN_ATTRIBUTE}, and set the destination's maxBytes to the same value`],
   [inParentheses(LIMIT_SOURCE.setting), "raise the destination's maxBytes, if its consumers can take more"],
   [inParentheses(LIMIT_SOURCE.broker), "raise the broker's max_message_size"],
   [new RegExp(`${SET_ROUTING_KEY}$`), "set the destination's routingKey"],
-  // The relay never exceeds the limit of SQS or SNS, so they say this only about a lower one that the relay did not know.
+  // The relay never exceeds the SQS or SNS service limit, so these errors indicate a lower limit on the queue or topic.
   [/^InvalidParameter\w*: .*Message (must be shorter than|too long)|(BatchRequest|Message)TooLong\w*: /, OWN_ATTRIBUTE],
 ]
 
-/** Returns the advice for a message that a changed setting would let through. */
+/** Returns advice if changing a setting would allow the rejected message to be delivered. */
 export function adviseOnLimit(code: string, message: string): ErrorAdvice | undefined {
   const [, advice] = LIMIT_ADVICE.find(([pattern]) => pattern.test(`${code}: ${message}`)) ?? []
   return advice === undefined ? undefined : { kind: 'configuration', advice }
 }
 
-/** Returns the advice for a denial that no grant to the relay's role would end. AWS names the policy at the end of its message. */
+/**
+ * Returns advice for a denial that can't be fixed by granting access to the relay's role. AWS includes the policy type in its
+ * error message.
+ */
 export function adviseOnDenial(message: string): ErrorAdvice | undefined {
   const policy = '([\\w -]{1,40}? (?:policy|boundary))'
   const [, denying] = new RegExp(`with an explicit deny(?: in an? ${policy})?`).exec(message) ?? []

@@ -1,11 +1,11 @@
 /**
- * Error codes that are never an event's fault, whichever service answers them, for an entry or for a request. All are written
- * as `plainCode` gives them.
+ * Error codes that are never caused by an event. They apply to all services, for both entries and whole requests, and are listed
+ * in the form returned by `plainCode`.
  */
 
 /** Errors that need an operator: permissions, credentials, a missing or disabled resource, or a wrong endpoint. */
 const CONFIGURATION = new Set([
-  // permissions
+  // Permissions
   'AccessDenied',
   'AuthorizationError',
   'UnauthorizedOperation',
@@ -13,7 +13,7 @@ const CONFIGURATION = new Set([
   'NotAuthorizedForDetailType',
   'OptInRequired',
   'InvalidSecurity',
-  // credentials
+  // Credentials
   'CredentialsProviderError',
   'TokenProviderError',
   'ExpiredToken',
@@ -25,7 +25,7 @@ const CONFIGURATION = new Set([
   'MissingAuthenticationToken',
   'SignatureDoesNotMatch',
   'UnrecognizedClient',
-  // what is addressed
+  // Missing or invalid resources and operations
   'InvalidAddress',
   'InvalidState',
   'NonExistentQueue',
@@ -36,7 +36,7 @@ const CONFIGURATION = new Set([
   'InvalidAction',
   'UnknownOperation',
   'UnsupportedOperation',
-  // the endpoint: no such host, not its certificate
+  // DNS, URL and certificate errors
   'ENOTFOUND',
   'ERR_INVALID_URL',
   'ERR_TLS_CERT_ALTNAME_INVALID',
@@ -47,7 +47,7 @@ const CONFIGURATION = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ])
 
-/** Waiting helps. */
+/** Errors that can be resolved by backing off. */
 const THROTTLING = new Set([
   'LimitExceeded',
   'OverLimit',
@@ -64,10 +64,12 @@ const THROTTLING = new Set([
 /** The resource does not exist. SQS also reports this for a queue in another account that denies access. */
 const MISSING = new Set(['NonExistentQueue', 'QueueDoesNotExist', 'NotFound', 'ResourceNotFound'])
 
-/** The caller lacks a permission. */
 const ACCESS_DENIED = new Set(['AccessDenied', 'AuthorizationError', 'UnauthorizedOperation'])
 
-/** A service's code without what its protocols put around it: `AWS.SimpleQueueService.NonExistentQueue`, `ThrottlingException`. */
+/**
+ * Strips protocol-specific prefixes and suffixes from codes such as `AWS.SimpleQueueService.NonExistentQueue` and
+ * `ThrottlingException`.
+ */
 export function plainCode(code: string): string {
   return code
     .replace(/^.*#/, '')
@@ -91,7 +93,7 @@ export function isAccessDenied(plain: string): boolean {
   return ACCESS_DENIED.has(plain)
 }
 
-/** Recognizes the codes with which Node.js refuses a certificate or fails a TLS handshake. */
+/** Returns whether a Node.js error code indicates a rejected certificate or failed TLS handshake. */
 export function isTlsFailure(code: string): boolean {
   return /CERT|^ERR_(TLS|SSL)_|^UNABLE_TO_VERIFY|^EPROTO$/.test(code)
 }

@@ -3,24 +3,24 @@ import type { OutboundEvent } from '../../core/model/event.js'
 import type { HeaderSource } from '../../core/model/header-source.js'
 import { sourceReader } from './mapped-headers.js'
 
-/** MessageGroupId of SQS and SNS: letters, digits and punctuation of ASCII, at most 128. */
+/** A valid SQS or SNS `MessageGroupId`: up to 128 ASCII letters, digits and punctuation characters. */
 const GROUP_ID = /^[\x21-\x7e]{1,128}$/
 
-/** The message group id and deduplication id for a FIFO queue or topic, or for a Custom Event Bus. */
+/** The message group ID and deduplication ID for a FIFO queue or topic, or for a Custom Event Bus. */
 export interface FifoIds {
   readonly groupId: string
   readonly deduplicationId: string
 }
 
-/** Whether a queue URL or topic ARN names a FIFO one. */
+/** Returns whether a queue URL or topic ARN refers to a FIFO resource. */
 export function isFifo(address: string): boolean {
   return address.endsWith('.fifo')
 }
 
 /**
- * Group: the ordering key, or its SHA-256 in hex where FIFO's alphabet or length does not allow it; the event id without a
- * key. Deduplication: the event id, with the id of the replay in one, else the queue would swallow what was sent
- * within five minutes before.
+ * The group ID is the ordering key, or the event ID if there is no key. Keys that aren't valid group IDs are hashed with SHA-256.
+ * The deduplication ID is the event ID. Replays append the replay ID so that they aren't dropped within the five-minute
+ * deduplication window.
  */
 export function fifoIds(event: Pick<OutboundEvent, 'id' | 'orderingKey' | 'replayId'>): FifoIds {
   const key = event.orderingKey
@@ -30,7 +30,7 @@ export function fifoIds(event: Pick<OutboundEvent, 'id' | 'orderingKey' | 'repla
   }
 }
 
-/** Returns the group of a message on a standard queue or topic. It only affects fairness, so an event may lack one. */
+/** Returns the message group for a standard queue or topic. The group is optional because it only affects fairness. */
 export function standardGroup(event: OutboundEvent, source: HeaderSource | undefined): { readonly MessageGroupId?: string } {
   const value = source === undefined ? undefined : sourceReader(event)(source)
   return typeof value === 'string' && value !== '' ? { MessageGroupId: groupIdOf(value) } : {}

@@ -26,7 +26,7 @@ export const headerSourceSchema: z.ZodType<HeaderSource, HeaderSource> = z.union
   SOURCE_FORMS,
 )
 
-/** What a kind of destination allows in its property `headers`. */
+/** The constraints on a destination kind's `headers` property. */
 export interface HeaderRules {
   /** The kind's usual term, such as `HTTP headers`. */
   readonly term: string
@@ -40,7 +40,7 @@ export interface HeaderRules {
 
 type HeadersProperty = z.ZodOptional<z.ZodRecord<z.ZodString, typeof headerSourceSchema>>
 
-/** Returns the property `headers` of a kind. */
+/** Returns the schema for a destination kind's `headers` property. */
 export function headersProperty({ term, name, maxCount, whyMaxCount = '', ignoresCase = false }: HeaderRules): HeadersProperty {
   const schema = z.record(name, headerSourceSchema).superRefine((headers, context) => {
     const names = Object.keys(headers)
@@ -55,10 +55,10 @@ export function headersProperty({ term, name, maxCount, whyMaxCount = '', ignore
   return property(schema, doc, 'none', `object with at most ${maxCount} entries`)
 }
 
-/** The names that Kafka and RabbitMQ take, and that all their clients can show. */
+/** Header names that Kafka and RabbitMQ accept and that all their clients can display. */
 export const brokerHeaderName = z.string().regex(/^[\x21-\x7e]{1,255}$/, 'must be 1 to 255 ASCII characters without spaces')
 
-/** The message for a name of `ownNames`. Names are compared without case, as many consumers look them up. */
+/** Returns the error for a reserved header name. Names are compared case-insensitively because many consumers ignore case. */
 export function mustNotBeOwn(ownNames: readonly string[]): string {
   return `must not be one of ${ownNames.join(', ')}, which the relay sets itself`
 }
@@ -67,7 +67,7 @@ export function isAmong(name: string, names: readonly string[]): boolean {
   return names.some((one) => one.toLowerCase() === name.toLowerCase())
 }
 
-/** Refuses the names that the relay sets itself. */
+/** Rejects header names that the relay sets itself. */
 export function withoutOwnNames(name: z.ZodString, ownNames: readonly string[]): z.ZodString {
   return name.refine((text) => !isAmong(text, ownNames), mustNotBeOwn(ownNames))
 }

@@ -3,9 +3,9 @@ import { showName } from './credentials.js'
 import { SecretError, type Warn } from './secret-reader.js'
 
 /**
- * Parses a secret that is a JSON object. Messages name properties, but never quote a value or the parser's own error.
+ * Parses a secret as a JSON object. Errors include property names, but never values or the JSON parser's message.
  *
- * @param onUnknown - is told of each property that the schema does not have, and may throw
+ * @param onUnknown - called for each property that isn't in the schema, and may throw
  * @throws SecretError
  */
 export function parseJsonSecret<Schema extends z.ZodObject>(text: string, schema: Schema, onUnknown: Warn): z.output<Schema> {

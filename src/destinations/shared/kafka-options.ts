@@ -3,7 +3,7 @@ import { bodyProperties, checkBodyOptions } from './body-options.js'
 import { property } from './config-property.js'
 import { brokerHeaderName, headersProperty, isAmong, mustNotBeOwn } from './header-mapping.js'
 
-/** The headers that the relay gives a Kafka record, in their order. */
+/** The built-in headers that the relay adds to a Kafka record, in order. */
 export const OWN_RECORD_HEADERS = ['content-type', 'eventId', 'eventType', 'traceparent'] as const
 
 /** Returns the properties that shape a Kafka record, whether the relay or Debezium publishes it. */

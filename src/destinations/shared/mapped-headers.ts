@@ -9,15 +9,15 @@ export type MappedHeader = readonly [name: string, value: string | null]
 
 export interface MappedHeaders {
   readonly ok: true
-  /** In the order of the configuration, without those for which the event has no value. */
+  /** The headers in the configured order. Headers that the event has no value for are omitted. */
   readonly headers: readonly MappedHeader[]
 }
 
-/** What the headers of a protocol cannot hold. */
+/** A protocol's restrictions on headers. */
 export interface HeaderLimits {
   /** Matches a character that the protocol cannot carry. */
   readonly forbidden?: RegExp
-  /** Limits all names and values together, where they do not count towards the size of the message. */
+  /** The maximum combined size of names and values, for protocols that don't count headers toward the message size. */
   readonly maxBytes?: number
 }
 
@@ -27,8 +27,8 @@ const LONE_SURROGATE = /\p{Surrogate}/u
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
 
 /**
- * Returns the headers that a destination's mapping gives an event. An event whose text does not fit is refused, because a
- * consumer must not act on a message whose tenant, for example, was changed or left out. The reason never quotes the value.
+ * Applies a destination's header mapping to an event. If a value can't be sent unchanged, the event is rejected because consumers
+ * must not act on an altered or missing header, such as a tenant ID. Errors never include the value.
  */
 export function mapHeaders(
   event: OutboundEvent,
@@ -54,12 +54,12 @@ export function mapHeaders(
   return { ok: false, code: 'HeadersTooLarge', reason }
 }
 
-/** Returns the headers that have a value, for a protocol that has no null. */
+/** Filters out null headers for protocols that don't support them. */
 export function withValues({ headers }: MappedHeaders): (readonly [name: string, value: string])[] {
   return headers.filter((header): header is readonly [string, string] => header[1] !== null)
 }
 
-/** Returns a function that reads a source: undefined if the event has no value, and a string for a number or a boolean. */
+/** Returns a function that resolves a header source. Missing values are undefined. Numbers and booleans become strings. */
 export function sourceReader(event: OutboundEvent): (source: HeaderSource) => string | object | null | undefined {
   let headers: ReadonlyMap<string, string | object | null> | undefined
   return (source) => {
@@ -67,7 +67,7 @@ export function sourceReader(event: OutboundEvent): (source: HeaderSource) => st
     if ('column' in source) return columnOf(event, source.column) ?? undefined
     headers ??= parseHeaders(event.headers)
     if (headers.has(source.header)) return headers.get(source.header)
-    // Services often copy these from HTTP requests, whose libraries change the case of a name.
+    // Fall back to a case-insensitive match. Headers are often copied from HTTP requests, and HTTP libraries change their case.
     const lowerCase = source.header.toLowerCase()
     return [...headers].find(([name]) => name.toLowerCase() === lowerCase)?.[1]
   }
@@ -93,7 +93,7 @@ function columnOf(event: OutboundEvent, column: Extract<HeaderSource, { column: 
 }
 
 function parseHeaders(json: string | null): ReadonlyMap<string, string | object | null> {
-  // Numbers are quoted first, because JSON.parse would round those above 2^53.
+  // Quote numbers first because JSON.parse would round integers above 2^53.
   const quoted = json?.replace(STRING_OR_NUMBER, (token) => (token.startsWith('"') ? token : `"${token}"`))
   const entries = Object.entries(parseObject(quoted ?? '{}') ?? {}) as [string, string | boolean | object | null][]
   return new Map(entries.map(([name, value]) => [name, typeof value === 'boolean' ? String(value) : value]))

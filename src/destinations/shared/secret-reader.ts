@@ -6,9 +6,9 @@ import { describeFailure } from './classify.js'
 import type { ConnectOptions } from './connection.js'
 import type { CredentialSource, SecretErrorCode } from './credentials.js'
 
-/** A rotated secret is in use after this time at the latest. */
+/** The maximum delay before a rotated secret is picked up. */
 const CACHE_MS = 5 * 60_000
-/** A destination that refuses every request must not cause a call to Secrets Manager for each. */
+/** Avoids one Secrets Manager call per request when a destination keeps rejecting the credentials. */
 const MIN_CACHE_MS = 5000
 
 /** A destination's credentials are unavailable. The message never contains any part of them. */
@@ -21,7 +21,7 @@ export class SecretError extends Error {
   }
 }
 
-/** Reports a setting that has no effect. The text never contains a value of a secret. */
+/** Reports a setting that has no effect. The message must not contain secret values. */
 export type Warn = (problem: string) => void
 
 export interface SecretReader<Value> {
@@ -31,7 +31,7 @@ export interface SecretReader<Value> {
    * @throws SecretError
    */
   read(): Promise<Value | undefined>
-  /** Expires the cache early. Call it when the destination refuses the credentials, since they may have been rotated. */
+  /** Expires the cache early. Call this when the destination rejects the credentials because they may have been rotated. */
   refresh(): void
 }
 
@@ -40,11 +40,11 @@ interface SecretReaderOptions extends Pick<ConnectOptions, 'onStaleSecret' | 'on
 }
 
 /**
- * Reads a destination's credentials from Secrets Manager or the environment, and caches them. If a later read fails, the cached
- * value stays in use, so that an outage of Secrets Manager does not stop delivery. After a refusal, the failure is thrown once.
- * Any other such failure goes to `onStaleSecret`.
+ * Reads and caches a destination's credentials from Secrets Manager or the environment. If a later read fails, the reader calls
+ * `onStaleSecret` and keeps using the cached value so that a Secrets Manager outage doesn't stop delivery. However, if the
+ * destination has rejected the cached value, the read error is thrown once instead.
  *
- * @param parse - converts the text of the secret, or throws a SecretError
+ * @param parse - parses the secret string or throws a SecretError
  */
 export function createSecretReader<Value>(
   source: CredentialSource,
@@ -95,7 +95,7 @@ export async function checkSecretEnv({ secretEnv }: CredentialSource, reader: Se
   })
 }
 
-/** Nothing was sent, so the fault is `busy`, which is never charged to an event. */
+/** Uses `busy` because nothing was sent, so the fault must not count against any event. */
 export function secretFault({ code, message }: SecretError): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason: message }
 }

@@ -1,4 +1,4 @@
-/** Returns the result of `work`, or undefined if it takes too long. Its signal is then aborted, and it must send nothing more. */
+/** Returns the result of `work`, or undefined on timeout. A timeout aborts the signal, and `work` must then stop sending. */
 export async function withinTimeout<Value>(
   timeoutMs: number,
   work: (signal: AbortSignal) => Promise<Value>,

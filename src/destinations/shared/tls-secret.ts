@@ -2,14 +2,14 @@ import { createSecureContext } from 'node:tls'
 import { z } from 'zod'
 import { SecretError, type Warn } from './secret-reader.js'
 
-/** A template for secrets may leave the properties that it does not use empty. */
+/** Treats empty values as unset because secret templates may leave unused properties blank. */
 const text = z.preprocess((value) => (value === '' || value === null ? undefined : value), z.string().optional()).optional()
 
-/** The properties that the secret of every destination with TLS may have. */
+/** Optional secret properties for destinations that use TLS. */
 export const tlsSecretProperties = {
   /** The PEM certificates of a private certificate authority. */
   ca: text,
-  /** The client's PEM certificate, followed by those of intermediate authorities. */
+  /** The client's PEM certificate, followed by any intermediate certificates. */
   cert: text,
   key: text,
   /** Decrypts `key`. */
@@ -19,12 +19,12 @@ export const tlsSecretProperties = {
 export type TlsSecret = z.output<z.ZodObject<typeof tlsSecretProperties>>
 
 /**
- * Returns the options for a connection with TLS.
+ * Returns the options for a TLS connection.
  *
- * @throws SecretError if they cannot work.
+ * @throws SecretError if the certificates or key are invalid.
  */
 export function tlsOptions({ ca, cert, key, passphrase }: TlsSecret, warn: Warn): TlsSecret {
-  // Node.js would accept any text, and then trust no server.
+  // Node.js silently accepts an invalid CA and then rejects every server certificate.
   if (ca !== undefined && !/-----BEGIN [A-Z\d ]*CERTIFICATE-----(?!\\n)/.test(ca)) {
     throw new SecretError('SecretInvalid', '"ca" in the secret must be the text of PEM certificates, with their line breaks')
   }
@@ -49,7 +49,7 @@ export function isKeyPair({ cert, key, passphrase }: TlsSecret): boolean {
   }
 }
 
-/** Names the properties that a connection without TLS cannot use. `cure` says how to turn TLS on. */
+/** Warns about TLS properties on an unencrypted connection. `cure` explains how to enable TLS. */
 export function warnOfUnusedTls(secret: TlsSecret, cure: string, warn: Warn): void {
   for (const name of Object.keys(tlsSecretProperties) as (keyof TlsSecret)[]) {
     if (secret[name] !== undefined) warn(`"${name}" in the secret is ignored, because the connection has no TLS. ${cure}`)

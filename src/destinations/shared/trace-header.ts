@@ -17,7 +17,7 @@ export function withoutInvocationTrace<Client extends SdkClient>(client: Client)
   return client
 }
 
-/** Removes the counter of Lambda's recursive loop detection from a trace header. */
+/** Removes Lambda's recursive loop detection counter from a trace header. */
 export function withoutLineage(header: string): string {
   return header
     .split(';')

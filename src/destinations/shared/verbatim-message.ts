@@ -7,18 +7,18 @@ import { reduceHeaders } from './cloud-event-headers.js'
 import { type HeaderLimits, mapHeaders, withValues } from './mapped-headers.js'
 import { encodeBody, payloadContentType } from './message-body.js'
 
-/** The limit for a destination that does not announce one. It bounds the relay's memory. */
+/** The size limit for destinations that don't report one. It bounds the relay's memory usage. */
 export const RELAY_LIMIT: ByteLimit = serviceLimit('the relay', 1_048_576)
 
 const TRACEPARENT = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/
 
-/** A message for a protocol that carries any bytes, so that nothing in the payload is escaped. */
+/** A message for a binary-safe protocol. The payload isn't escaped. */
 export interface VerbatimMessage {
   readonly body: Buffer
   readonly contentType: string
   /** The headers that the destination maps, with their values for this event. */
   readonly mappedHeaders: readonly (readonly [name: string, value: string])[]
-  /** Holds the event's W3C trace context if that is well formed. */
+  /** The event's W3C trace context, if it's well formed. */
   readonly traceHeaders: { readonly traceparent?: string }
 }
 
@@ -28,7 +28,7 @@ export interface VerbatimOptions extends BodyOptions {
   readonly limit: ByteLimit
 }
 
-/** Encodes an event and lets `toEntry` add what its protocol needs, or says why the event can never be sent. */
+/** Encodes an event, using `toEntry` to add protocol-specific fields, or returns the reason it can't be sent. */
 export function prepareVerbatim<Entry>(
   event: OutboundEvent,
   options: VerbatimOptions,

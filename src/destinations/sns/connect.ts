@@ -22,10 +22,10 @@ import { withoutInvocationTrace } from '../shared/trace-header.js'
 import { encodeEntry, type SnsEntry } from './entry.js'
 import type { SnsDestination } from './kind.js'
 
-/** Entries of a PublishBatch (API reference of PublishBatch). */
+/** The maximum number of entries per request (PublishBatch API reference). */
 export const MAX_ENTRIES = 10
 
-/** The SNS errors that an event's content causes (API reference of PublishBatch, "Errors", and common errors). */
+/** SNS errors caused by an event's content (PublishBatch API reference, "Errors", and common errors). */
 const SNS_EVENT_FAULTS: EventFaults = {
   codes: new Set([
     'BatchEntryIdsNotDistinct',
@@ -40,7 +40,7 @@ const SNS_EVENT_FAULTS: EventFaults = {
     'TooManyEntriesInBatchRequest',
     'Validation',
   ]),
-  // the topic is a setting, and with it whether it is FIFO
+  // The topic and its type (standard or FIFO) come from the configuration, not the event.
   installationFields: /(topic|target) ?arn|topic ?name/i,
 }
 
@@ -53,12 +53,9 @@ export const connect: Connect<SnsDestination> = (destination, { source, requestT
 }
 
 /**
- * An SNS client as the publisher needs it: one attempt a call, timeouts that throw.
+ * Creates an SNS client that doesn't retry and throws on timeout.
  *
- * @param overrides - region, credentials or endpoint, where the environment does not give them
- *
- * @example
- * const client = createSnsClient({ requestTimeoutMs: 5000 })
+ * @param overrides - a region, credentials or endpoint to use instead of the environment's
  */
 export function createSnsClient(
   settings: ClientSettings,
@@ -79,24 +76,19 @@ export async function describeTopic(
 }
 
 export interface SnsPublisherOptions {
-  /** See `createSnsClient`: a client that retries by itself would send neighbours twice. */
+  /** Use `createSnsClient`. SDK retries could duplicate entries that were already accepted. */
   readonly client: Pick<SNSClient, 'send'>
   readonly destination: SnsDestination
   /** The CloudEvents source of every message. */
   readonly source: string
   /**
-   * Bytes that the topic takes by its own attribute (`readTopicBytes`). Without it the destination's `maxBytes` holds, and
-   * without that 262,144, the default of SNS.
+   * The topic's size limit in bytes, from `describeTopic`. Falls back to the destination's `maxBytes`, then to the SNS default of
+   * 262,144.
    */
   readonly ownMaxBytes?: number | undefined
 }
 
-/**
- * Publishes to one SNS topic, standard or FIFO, by PublishBatch.
- *
- * @example
- * const publisher = createSnsPublisher({ client: createSnsClient({ requestTimeoutMs: 5000 }), destination, source: 'orders' })
- */
+/** Creates a publisher that sends events to a standard or FIFO topic using PublishBatch. */
 export function createSnsPublisher({ client, destination, source, ownMaxBytes }: SnsPublisherOptions): Publisher<SnsEntry> {
   const { defaultBytes, maxBytes } = MESSAGE_LIMITS.sns
   const own = ownLimit(ownMaxBytes)

@@ -6,10 +6,10 @@ import { attributedMessage } from '../shared/attributed-message.js'
 import type { ByteLimit } from '../shared/byte-limit.js'
 import { fifoIds, isFifo, standardGroup } from '../shared/fifo.js'
 
-/** An entry without its Id, which is its place in the request. */
+/** A batch entry. `Id` is assigned later from the entry's position in the request. */
 export type SnsEntry = Omit<PublishBatchRequestEntry, 'Id'>
 
-/** Encodes one event for a topic, or says why the topic can never take it. */
+/** Encodes an event for a topic, or returns the reason it can't be sent. */
 export function encodeEntry(
   event: OutboundEvent,
   destination: SnsDestination,

@@ -21,10 +21,10 @@ import { withoutInvocationTrace } from '../shared/trace-header.js'
 import { encodeEntry, type SqsEntry } from './entry.js'
 import type { SqsDestination } from './kind.js'
 
-/** Entries of a SendMessageBatch (SQS quotas, "Batched message request"). */
+/** The maximum number of entries per SendMessageBatch request (SQS quotas, "Batched message request"). */
 export const MAX_ENTRIES = 10
 
-/** The SQS errors that an event's content causes (API reference of SendMessageBatch, "Errors", and common errors). */
+/** SQS errors caused by an event's content (SendMessageBatch API reference, "Errors", and common errors). */
 const SQS_EVENT_FAULTS: EventFaults = {
   codes: new Set([
     'BatchEntryIdsNotDistinct',
@@ -53,16 +53,13 @@ export const connect: Connect<SqsDestination> = (destination, { source, requestT
 }
 
 /**
- * An SQS client as the publisher needs it: one attempt a call, timeouts that throw.
+ * Creates an SQS client that doesn't retry and throws on timeout.
  *
- * The queue's URL names the queue and nothing else: where requests go is a matter of the region or the standard endpoint
- * variables, which the SDK would otherwise override with the URL's host. And digests of the service's answer are not
- * checked: the SDK checks them after the messages are sent, and throws for all of them; TLS guards the way.
+ * `useQueueUrlAsEndpoint` is disabled so that the queue URL's host doesn't override the region or endpoint variables. MD5
+ * validation is disabled because it would fail the whole batch after the messages were sent, and TLS already protects them in
+ * transit.
  *
- * @param overrides - region, credentials or endpoint, where the environment does not give them
- *
- * @example
- * const client = createSqsClient({ requestTimeoutMs: 5000 })
+ * @param overrides - a region, credentials or endpoint to use instead of the environment's
  */
 export function createSqsClient(
   settings: ClientSettings,
@@ -84,21 +81,16 @@ export async function describeQueue(
 }
 
 export interface SqsPublisherOptions {
-  /** See `createSqsClient`: a client that retries by itself would send neighbours twice. */
+  /** Use `createSqsClient`. SDK retries could duplicate entries that were already accepted. */
   readonly client: Pick<SQSClient, 'send'>
   readonly destination: SqsDestination
   /** The CloudEvents source of every message. */
   readonly source: string
-  /** Bytes that the queue takes by its own attribute (`describeQueue`). Without it the service's 1,048,576 hold. */
+  /** The queue's size limit in bytes, from `describeQueue`. Defaults to the SQS limit of 1,048,576. */
   readonly ownMaxBytes?: number | undefined
 }
 
-/**
- * Publishes to one SQS queue, standard or FIFO, by SendMessageBatch.
- *
- * @example
- * const publisher = createSqsPublisher({ client: createSqsClient({ requestTimeoutMs: 5000 }), destination, source: 'orders' })
- */
+/** Creates a publisher that sends events to a standard or FIFO queue using SendMessageBatch. */
 export function createSqsPublisher({ client, destination, source, ownMaxBytes }: SqsPublisherOptions): Publisher<SqsEntry> {
   const { maxBytes } = MESSAGE_LIMITS.sqs
   const limit = smallestLimit(serviceLimit('SQS', maxBytes), ownLimit(ownMaxBytes), settingLimit(destination.maxBytes))

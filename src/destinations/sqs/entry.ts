@@ -7,10 +7,10 @@ import type { ByteLimit } from '../shared/byte-limit.js'
 import { fifoIds, isFifo, standardGroup } from '../shared/fifo.js'
 import { sanitizeTraceHeader } from '../shared/trace-header.js'
 
-/** An entry without its Id, which is its place in the request. */
+/** A batch entry. `Id` is assigned later from the entry's position in the request. */
 export type SqsEntry = Omit<SendMessageBatchRequestEntry, 'Id'>
 
-/** Encodes one event for a queue, or says why the queue can never take it. */
+/** Encodes an event for a queue, or returns the reason it can't be sent. */
 export function encodeEntry(
   event: OutboundEvent,
   destination: SqsDestination,
@@ -38,7 +38,7 @@ export function encodeEntry(
   return { ok: true, droppedHeaders: message.droppedHeaders, message: { eventId: event.id, bytes: message.bytes, entry } }
 }
 
-/** System attributes do not count towards the size of a message. */
+/** System attributes don't count toward the message size. */
 function systemAttributes(traceHeader: string | undefined): Pick<SqsEntry, 'MessageSystemAttributes'> {
   if (traceHeader === undefined) return {}
   return { MessageSystemAttributes: { AWSTraceHeader: { DataType: 'String', StringValue: traceHeader } } }

@@ -6,7 +6,7 @@ import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
 import { isFifo } from '../shared/fifo.js'
 import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
 
-/** The defaults of a new queue. With 60 receives 30 seconds apart, a message outlasts a consumer's outage of half an hour. */
+/** Defaults for new queues. With 60 receives 30 seconds apart, a message survives a 30-minute consumer outage. */
 export const queueDefaults = { maxReceiveCount: 60, visibilityTimeoutSeconds: 30, retentionDays: 4 } as const
 
 const configSchema = z.strictObject({

@@ -15,11 +15,13 @@ import { createHttpClient } from './http-client.js'
 import { webhook, type WebhookDestination } from './kind.js'
 import { proxyFor } from './proxy-environment.js'
 
-/** Endpoints answer a wrong signature or token with one of these statuses. */
+/** Status codes that endpoints return for an invalid signature or token. */
 const MAY_BE_ROTATED = new Set([400, 401, 403])
-/** An endpoint that has accepted an event within this time is not gone, so its 410 is about one event. */
+/** If the endpoint accepted an event within this time, assume that a 410 refers to one event rather than the endpoint. */
 const RECENT_MS = 60_000
-/** HTTP allows no control character but a tab. Many servers take 8 KiB for all headers, and some drop a larger request. */
+/**
+ * HTTP forbids control characters other than tab. Many servers limit headers to 8 KiB in total, and some drop larger requests.
+ */
 const HEADER_LIMITS: HeaderLimits = { forbidden: /[^\t\x20-\x7e\x80-\uFFFF]/, maxBytes: 7000 }
 
 export const connect: Connect<WebhookDestination> = (destination, options) => {
@@ -77,16 +79,16 @@ export const connect: Connect<WebhookDestination> = (destination, options) => {
 }
 
 export interface WebhookEntry {
-  /** Receivers drop a request whose `webhook-id` they have seen. */
+  /** Sent as `webhook-id`, which receivers use for deduplication. */
   readonly webhookId: string
   readonly body: Buffer
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** Encodes an event. The configuration chooses the names of the HTTP headers, so an event can supply only values. */
+/** Encodes an event. HTTP header names come from the configuration, so an event can only supply values. */
 export function encodeEntry(event: OutboundEvent, options: VerbatimOptions): Preparation<WebhookEntry> {
   return prepareVerbatim(event, options, HEADER_LIMITS, ({ body, contentType, mappedHeaders, traceHeaders }) => ({
-    // Only a replay that should take effect again gets a new id, as in the inbox.
+    // Only `replay --again` gets a new ID, which matches how the inbox deduplicates.
     webhookId: event.again ? `${event.id}-${event.replayId}` : event.id,
     body,
     headers: {
@@ -99,7 +101,7 @@ export function encodeEntry(event: OutboundEvent, options: VerbatimOptions): Pre
   }))
 }
 
-/** Node.js writes each character of a header as one byte. */
+/** Encodes the value as UTF-8 first because Node.js writes each header character as a single byte. */
 function asUtf8(text: string): string {
   return Buffer.from(text).toString('latin1')
 }

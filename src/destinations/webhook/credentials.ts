@@ -5,10 +5,10 @@ import { parseJsonSecret } from '../shared/json-secret.js'
 import { SecretError, type Warn } from '../shared/secret-reader.js'
 import { tlsOptions, type TlsSecret, tlsSecretProperties, warnOfUnusedTls } from '../shared/tls-secret.js'
 
-/** The Standard Webhooks specification asks for keys of at least this size. */
+/** The minimum key size in the Standard Webhooks specification. */
 const MIN_KEY_BYTES = 24
 const SIGNING_SECRET = /^(?:whsec_)?([A-Za-z\d+/]+={0,2})$/
-/** The relay sets these headers, or they would change how the request is transmitted. */
+/** Headers that the relay sets or that would change how the request is transmitted. */
 const RESERVED_HEADERS = /^(webhook-(id|timestamp|signature)|content-length|transfer-encoding|connection|upgrade|expect|trailer)$/
 
 const text = z.string().min(1).optional()
@@ -22,18 +22,18 @@ const secretSchema = z.object({
 export interface WebhookCredentials {
   /** Each key adds a signature. There are two during a rotation. */
   readonly keys: readonly Buffer[]
-  /** Further headers of every request, with their names in lower case. */
+  /** Additional headers for every request, with lowercase names. */
   readonly headers: Readonly<Record<string, string>>
   readonly tls: TlsSecret
 }
 
 export const NO_CREDENTIALS: WebhookCredentials = { keys: [], headers: {}, tls: {} }
 
-/** Parses signing secrets that are separated by white space, or a JSON object that has them as `signingSecret`. */
+/** Parses either whitespace-separated signing secrets or a JSON object that lists them in `signingSecret`. */
 export function parseCredentials(url: URL, secretText: string, warn: Warn): WebhookCredentials {
   const trimmed = secretText.trim()
   if (!trimmed.startsWith('{')) return { ...NO_CREDENTIALS, keys: parseKeys(trimmed) }
-  // An unknown property is refused, because a misspelt one would turn signing off.
+  // Reject unknown properties because a typo could silently disable signing.
   const secret = parseJsonSecret(trimmed, secretSchema, refuse)
   if (Object.keys(secret).length === 0) refuse('the secret is an empty object. Add "signingSecret", or use no secret')
   const { signingSecret, authorization, headers = {}, ...tls } = secret
@@ -49,7 +49,10 @@ export function parseCredentials(url: URL, secretText: string, warn: Warn): Webh
   }
 }
 
-/** Returns the signature and the secret's headers. Receivers refuse an old timestamp, so each attempt is signed anew. */
+/**
+ * Returns the signature headers and the headers from the secret. Call this for each attempt because receivers reject old
+ * timestamps.
+ */
 export function signedHeaders(
   id: string,
   body: Buffer,

@@ -6,18 +6,20 @@ import { SecretError, secretFault } from '../shared/secret-reader.js'
 import { ProxyError } from './proxy.js'
 import type { Reply } from './reply.js'
 
-/** The endpoint has judged the content, so a retry cannot succeed. */
+/** The endpoint rejected the content, so a retry can't succeed. */
 const INVALID_EVENT = new Set([413, 422])
-/** The endpoint works and refuses this request. It is retried, because many endpoints answer a wrong signature with 400. */
+/** The endpoint is up but rejected this request. Retry because many endpoints return 400 for an invalid signature. */
 const REFUSED_REQUEST = new Set([400, 409])
-/** These say nothing about the event, so they are never charged to it. */
+/** These statuses are unrelated to the event, so they never count against it. */
 const NOT_THE_EVENT = new Set([401, 407, 408, 425, 502, 503, 504])
 
 const DAY_MS = 86_400_000
 
 export const GONE = 'Webhook410'
 
-/** Standard Webhooks asks for no more requests after a 410. The longest backoff comes close, and loses no event. */
+/**
+ * Standard Webhooks recommends disabling an endpoint after a 410. The maximum backoff approximates that without losing events.
+ */
 export function goneFault(): DestinationFault {
   const reason = 'the endpoint responded with 410 Gone, so the relay waits an hour'
   return { kind: 'destination-fault', fault: 'busy', code: GONE, reason, retryAfterMs: MAX_RETRY_AFTER_MS }
@@ -33,7 +35,7 @@ export function classifyReply(reply: Reply, webhookId: string, nowMs: number): P
   const retryAfterMs = parseRetryAfter(reply, nowMs)
   if (retryAfterMs !== undefined) {
     const waiting = `${reason} and Retry-After, so the relay waits ${Math.ceil(retryAfterMs / 1000)} s`
-    // Some endpoints throttle with 403. Whatever the status, a request to wait is not a verdict on the event.
+    // Honor Retry-After with any error status because some endpoints throttle with 403.
     return { kind: 'destination-fault', fault: 'busy', code: RETRY_AFTER, reason: waiting, retryAfterMs }
   }
   if (status === 429) return { kind: 'destination-fault', fault: 'busy', throttled: true, code, reason }
@@ -43,7 +45,7 @@ export function classifyReply(reply: Reply, webhookId: string, nowMs: number): P
   return { kind: 'destination-fault', fault, code, reason }
 }
 
-/** Classifies a request without a response. Only the error's code is kept, so that nothing of the request can be quoted. */
+/** Classifies a request that got no response. Keeps only the error code because the message could quote the request. */
 export function classifyFailure(error: unknown, timeoutMs: number): DestinationFault {
   if (error instanceof SecretError) return secretFault(error)
   const { code } = describeFailure(error)
@@ -54,21 +56,21 @@ export function classifyFailure(error: unknown, timeoutMs: number): DestinationF
   return { ...fault, code: isTlsFailure(code) ? 'WebhookTlsFailed' : 'WebhookUnavailable', reason: `the request failed: ${code}` }
 }
 
-/** Reads seconds or a date. A date is compared with the endpoint's own `Date`, so that the two clocks need not agree. */
+/** Parses a delay in seconds or a date. Dates are compared with the response's `Date` header to tolerate clock skew. */
 function parseRetryAfter({ retryAfter = '', date = '' }: Reply, nowMs: number): number | undefined {
   const sentMs = parseHttpDate(date) || nowMs
   const delayMs = /^\d+(\.\d+)?$/.test(retryAfter) ? readDelayMs(Number(retryAfter), sentMs) : parseHttpDate(retryAfter) - sentMs
   return delayMs > 0 ? Math.min(Math.ceil(delayMs), MAX_RETRY_AFTER_MS) : undefined
 }
 
-/** Some endpoints send a Unix time, in seconds or milliseconds, where a number of seconds belongs. */
+/** Handles endpoints that send a Unix timestamp, in seconds or milliseconds, instead of a delay. */
 function readDelayMs(value: number, sentMs: number): number {
   return [value * 1000 - sentMs, value - sentMs].find((delayMs) => Math.abs(delayMs) < DAY_MS) ?? value * 1000
 }
 
 /**
- * An HTTP date is in GMT, although its oldest form does not say so. An offset such as +0100 is obeyed. Returns NaN for other text,
- * which includes the name of another zone, because CST or IST can mean several.
+ * Parses an HTTP date, assuming GMT for the obsolete format without a time zone. Also supports offsets such as +0100. Returns NaN
+ * for anything else, including other zone names because abbreviations such as CST and IST are ambiguous.
  */
 function parseHttpDate(text: string): number {
   if (/^[A-Z].* \d\d:\d\d:\d\d \d{4}$/.test(text)) return Date.parse(`${text} GMT`)

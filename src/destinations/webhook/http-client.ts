@@ -4,11 +4,11 @@ import type { TlsSecret } from '../shared/tls-secret.js'
 import { transportOf, TunnelAgent, type TunnelOptions, viaProxy } from './proxy.js'
 import { readRawReply, type Reply } from './reply.js'
 
-/** A response's body is discarded. Up to this size it is read first, so that the connection can be reused. */
+/** Response bodies are discarded, but bodies up to this size are drained so that the connection can be reused. */
 const MAX_BODY_BYTES = 65_536
-/** This much of a response is kept until Node.js has parsed its headers. */
+/** How much of the raw response to buffer in case Node.js can't parse the headers. */
 const MAX_HEAD_BYTES = 65_536
-/** Many servers close an idle connection after five seconds, and a request that crosses that moment fails. */
+/** Many servers close idle connections after five seconds. Close them earlier so that a request doesn't race with the server. */
 const AGENT_OPTIONS = { keepAlive: true, timeout: 4000 }
 
 interface PostOptions {
@@ -18,7 +18,9 @@ interface PostOptions {
 }
 
 export interface HttpClient {
-  /** Sends one POST, and follows no redirect. Once the status has arrived it is returned, whatever headers and body follow. */
+  /**
+   * Sends a POST without following redirects. If a status code arrives, it's returned even if the headers or body are invalid.
+   */
   post(body: Buffer, options: PostOptions): Promise<Reply>
   /** Closes all sockets. The next request connects again. */
   close(): void
@@ -26,7 +28,7 @@ export interface HttpClient {
 
 export function createHttpClient(url: URL, proxy: URL | undefined): HttpClient {
   const isTunnelled = proxy !== undefined && url.protocol === 'https:'
-  // A request in plain HTTP goes to the proxy itself, since most proxies open tunnels only to port 443.
+  // Send plain HTTP requests directly to the proxy because most proxies only allow tunnels to port 443.
   const forwarder = isTunnelled ? undefined : proxy
   const transport = transportOf(forwarder ?? url)
   const agent = isTunnelled ? new TunnelAgent(proxy, url, AGENT_OPTIONS) : new transport.Agent(AGENT_OPTIONS)
@@ -47,7 +49,8 @@ export function createHttpClient(url: URL, proxy: URL | undefined): HttpClient {
         hasReuseWorked ||= request.reusedSocket
         return reply
       } catch (error) {
-        // Some servers close each connection after one response without saying so. Every second request would fail.
+        // Some servers close the connection after each response without notice. Reusing connections would fail every other
+        // request.
         if (request.reusedSocket && !hasReuseWorked && !signal.aborted) stopReusing(agent)
         throw error
       }

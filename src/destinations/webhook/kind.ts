@@ -17,7 +17,7 @@ const OWN_HEADERS = [
 ]
 const TRANSFER_HEADERS = /^(host|content-(length|encoding)|transfer-encoding|connection|keep-alive|te|upgrade|expect|trailer)$/i
 const CREDENTIAL_HEADERS = /^(authorization|cookie|proxy-.*)$/i
-/** Servers commonly refuse a request with more than 100 headers. */
+/** Servers commonly reject requests with more than 100 headers. */
 const MAX_HEADERS = 50
 
 const headerName = z
@@ -132,7 +132,7 @@ export const webhook = defineKind({
   placeholders: { ...credentialPlaceholders, url: `https://example.com/${'x'.repeat(500)}` },
   checkConfig: (config, path) => checkCredentials(config, path),
   toSettings: (config) => config,
-  // The path and the query are left out, because they often hold a token. At synthesis the URL may be unresolved.
+  // Omit the path and query because they often contain a token. The URL may be unresolved during synthesis.
   target: ({ url }) => (URL.canParse(url) ? new URL(url).origin : 'webhook'),
   advise(code) {
     const found = ADVICE.find(([pattern]) => pattern.test(code))

@@ -5,10 +5,10 @@ import type { Warn } from '../shared/secret-reader.js'
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * Returns the proxy through which a webhook is sent, or undefined for a direct connection. Node.js does this itself only for
- * its global agent, and only from version 22.21.
+ * Returns the proxy for a webhook, or undefined for a direct connection. Node.js applies the proxy variables automatically only
+ * to its global agent, and only in version 22.21 and later.
  *
- * @param useEnvProxy - the destination's choice. Without one, the switch of Node.js decides.
+ * @param useEnvProxy - the destination's setting. Defaults to `--use-env-proxy` or `NODE_USE_ENV_PROXY`.
  */
 export function proxyFor(
   url: URL,
@@ -17,7 +17,7 @@ export function proxyFor(
   { env, execArgv }: { readonly env: Environment; readonly execArgv: readonly string[] } = process,
 ): URL | undefined {
   if (!(useEnvProxy ?? isSwitchedOn(env, execArgv))) return undefined
-  // Plain HTTP is allowed on localhost because it does not leave the machine.
+  // Never proxy plain HTTP to localhost. It's only allowed because the traffic doesn't leave the machine.
   if (url.protocol === 'http:' && isLoopback(url)) return undefined
   if (isExempt(url, variable(env, 'NO_PROXY') ?? '')) return undefined
 
@@ -40,7 +40,7 @@ function isSwitchedOn(env: Environment, execArgv: readonly string[]): boolean {
   return flag === undefined ? env['NODE_USE_ENV_PROXY'] === '1' : flag === '--use-env-proxy'
 }
 
-/** The name in lower case wins, and an empty value counts as none. */
+/** The lowercase variable takes precedence. Empty values are treated as unset. */
 function variable(env: Environment, name: string): string | undefined {
   return [env[name.toLowerCase()], env[name]].map((value) => value?.trim() ?? '').find((value) => value !== '')
 }
@@ -59,7 +59,7 @@ function isExempt(url: URL, noProxy: string): boolean {
   })
 }
 
-/** Understands an address, a network such as `10.0.0.0/8`, and a range such as `10.0.0.1-10.0.0.9`. */
+/** Supports single addresses, CIDR blocks such as `10.0.0.0/8`, and ranges such as `10.0.0.1-10.0.0.9`. */
 function coversAddress(entry: string, address: string): boolean {
   const family = isIP(address) === 4 ? 'ipv4' : 'ipv6'
   const [, first = '', separator, last = first] = /^([^/-]*)(?:([/-])(.+))?$/.exec(entry) ?? []

@@ -10,7 +10,7 @@ import { describeFailure } from '../shared/classify.js'
 export class ProxyError extends Error {}
 
 export interface TunnelOptions {
-  /** Ends the wait for a tunnel. A request's own `signal` takes effect only once it has a socket. */
+  /** Aborts tunnel setup. The request's own `signal` has no effect until the request has a socket. */
   readonly tunnelSignal?: AbortSignal | undefined
 }
 
@@ -18,7 +18,9 @@ export function transportOf({ protocol }: URL): typeof http | typeof https {
   return protocol === 'https:' ? https : http
 }
 
-/** Returns the options of a request to the proxy, whose certificate is checked against its own name. */
+/**
+ * Returns the options for a request to the proxy. The certificate is verified against the proxy's hostname, not the endpoint's.
+ */
 export function viaProxy(proxy: URL, path: string, headers: http.OutgoingHttpHeaders): https.RequestOptions {
   const { hostname, port } = urlToHttpOptions(new URL(proxy.origin))
   const login = Buffer.from(`${unescape(proxy.username)}:${unescape(proxy.password)}`).toString('base64')
@@ -27,7 +29,7 @@ export function viaProxy(proxy: URL, path: string, headers: http.OutgoingHttpHea
   return { hostname, port, servername, path, headers: { ...headers, ...authorization } }
 }
 
-/** Reaches one HTTPS endpoint through a proxy's CONNECT tunnels, which it keeps open like any other connection. */
+/** Connects to one HTTPS endpoint through a proxy using CONNECT. Tunnels are pooled like ordinary connections. */
 export class TunnelAgent extends https.Agent {
   constructor(
     private readonly proxy: URL,

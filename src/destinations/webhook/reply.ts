@@ -1,4 +1,6 @@
-/** Holds all that is kept of a response. Its body and reason phrase may echo the payload or the URL. */
+/**
+ * The parts of a response that are safe to keep. The body and reason phrase are omitted because they may echo the payload or URL.
+ */
 export interface Reply {
   readonly status: number
   readonly retryAfter: string | undefined
@@ -8,8 +10,8 @@ export interface Reply {
 const STATUS_LINE = /^HTTP\/\d(?:\.\d)? +(\d{3})(?:[ \t][^\n]*)?\r?\n/
 
 /**
- * Reads the start of a response that Node.js has refused, for example for a control character in a cookie or for the size of its
- * headers. The status is still the endpoint's verdict. Returns undefined if there is no final status.
+ * Recovers the status from a response that Node.js couldn't parse, for example because of oversized headers or a control
+ * character in a cookie. Returns undefined if there is no final status.
  */
 export function readRawReply(text: string): Reply | undefined {
   for (const head of text.trimStart().split(/(?<=\n)\r?\n/)) {

@@ -7,23 +7,23 @@ export interface Plan {
   readonly intent: Intent
   readonly events: number
   readonly reason: string
-  /** The rate limit in events a minute, or null for none. */
+  /** The rate limit in events per minute, or null for no limit. */
   readonly perMinute: number | null
 }
 
 export interface Progress {
-  /** The request ids of the batches sent so far. */
+  /** The request IDs of the batches sent so far. */
   readonly requests: readonly string[]
   readonly taken: number
-  /** This is absent until a batch has changed events. */
+  /** Absent until a batch changes at least one event. */
   readonly counts?: ActionCounts
 }
 
-/** A send changes little in each row, and has no rate limit. */
+/** A send uses larger batches because its row updates are cheap and it isn't rate limited. */
 const maxSendSize = 10_000
 
 /**
- * Executes an action in batches, because each batch holds the destination lock. It can be stopped between batches.
+ * Executes an action in batches to limit how long the destination lock is held. Checks `stop` between batches.
  *
  * @throws Error with a message for the user, after the progress so far has been reported
  */
@@ -39,7 +39,7 @@ export async function executeInBatches(
   while (progress.taken < events && !stop.aborted) {
     const began = Date.now()
     const request = crypto.randomUUID()
-    // The id is reported first, so that the outcome can be read even if the reply is lost.
+    // Report the ID first so that the outcome can be read even if the response is lost.
     onProgress((progress = { ...progress, requests: [...progress.requests, request] }))
     const batch = await sendBatch({ ...intent, reason, request, maxRows: Math.min(rows, events - progress.taken) })
     const taken = batch.events
@@ -50,7 +50,7 @@ export async function executeInBatches(
   }
 }
 
-/** Sends one batch. After a lost reply it retries with the same request id, which takes effect once. */
+/** Sends one batch. If the response is lost, retries with the same request ID so that the batch is applied only once. */
 async function sendBatch(request: Parameters<typeof call<'act'>>[1]): Promise<ActionCounts> {
   for (let tries = 1; ; tries++) {
     try {

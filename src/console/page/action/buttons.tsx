@@ -10,7 +10,7 @@ interface Props {
   /** The number of matching events, or null if they were not counted. */
   readonly events: number | null
   readonly hasKey?: boolean
-  /** True for an event that is invalid for its destination, so that a retry is the last choice. */
+  /** Whether the event is invalid for its destination. If so, Retry is listed last. */
   readonly isUnsendable?: boolean
 }
 
@@ -36,7 +36,7 @@ export function ActionButtons({ filter, tab, events, hasKey = true, isUnsendable
   )
 }
 
-/** Adds the status that the action applies to. It spares an event whose status has changed since the page showed it. */
+/** Adds the expected status to the filter so that the action skips events that changed status after the page loaded. */
 function withStatus(action: ActionName, tab: StatusTab, filter: EventFilter): ActionFilter {
   if (tab === 'open') return { ...filter, status: action === 'redrive' ? 'failed' : 'pending' }
   return tab === 'delivered' || tab === 'any' ? filter : { ...filter, status: tab }

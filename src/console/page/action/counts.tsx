@@ -1,7 +1,7 @@
 import type { ActionCounts } from '../../../store/actions/action-counts.js'
 import { destinationLabel, numberText } from '../shared/format.js'
 
-/** Lists how many events an action takes at each destination. For a reroute, those are the destinations that they leave. */
+/** Lists the number of affected events per destination. A reroute is broken down by source destination. */
 export function CountsByDestination({ counts: { destinations = [], sources } }: { readonly counts: ActionCounts }) {
   const to = sources === undefined ? '' : ` to ${destinationLabel(destinations[0]?.destination ?? '')}`
   return (

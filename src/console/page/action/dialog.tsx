@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX, RefObject } from 'preact'
 import { useEffect } from 'preact/hooks'
 
 interface DialogProps {
-  /** Receives the element, so that the content can close it. */
+  /** A ref that lets the content close the dialog. */
   readonly dialog: RefObject<HTMLDialogElement | null>
   readonly heading: string
   readonly closeLabel: string
@@ -10,7 +10,7 @@ interface DialogProps {
   readonly children: ComponentChildren
 }
 
-/** The modal drawer in which an action is confirmed. */
+/** A modal drawer for confirming an action. */
 export function Dialog({ dialog, heading, closeLabel, onClose, children }: DialogProps): JSX.Element {
   useEffect(() => {
     const opened = dialog.current

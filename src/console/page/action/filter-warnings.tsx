@@ -3,7 +3,7 @@ import type { Intent, OtherStatuses } from '../../contract.js'
 import { countText, utcText } from '../shared/format.js'
 import { useNowMs } from '../shared/outbox.js'
 
-/** The page only estimates the database's clock. */
+/** Allows for error in the page's estimate of the database clock. */
 const CLOCK_MARGIN_MS = 60_000
 
 interface Props {
@@ -12,7 +12,7 @@ interface Props {
   readonly change: (intent: Intent) => void
 }
 
-/** Says where an action's filter may take fewer or more events than the operator means. */
+/** Warns when an action's filter may match fewer or more events than the operator intends. */
 export function FilterWarnings({ intent, preview: { otherStatuses, filterForAll }, change }: Props): JSX.Element {
   const { status: chosen, writtenUntilMs = 0 } = intent.filter
   const nowMs = useNowMs()

@@ -6,10 +6,10 @@ import { ErrorBanner } from '../shared/components.js'
 import { numberText } from '../shared/format.js'
 import { refreshAll } from '../shared/polling.js'
 
-/** Polling lasts long enough for the next relay pass and a few retries. */
+/** Long enough to cover the next relay run and a few retries. */
 const watchForMs = 3 * 60_000
 
-/** Polls and shows whether the events of an action were delivered. */
+/** Polls and displays the delivery status of the affected events. */
 export function OutcomeSummary({
   intent,
   taken,

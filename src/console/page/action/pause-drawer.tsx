@@ -12,7 +12,7 @@ import { Dialog } from './dialog.js'
 import { titleOf } from './labels.js'
 import { ReasonField } from './reason.js'
 
-/** Confirms the pause or resume of a destination. */
+/** Asks for confirmation before pausing or resuming a destination. */
 export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; readonly close: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   const { now } = useOutbox()
@@ -21,7 +21,7 @@ export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; r
   const schemaFlag = useSchemaFlag()
   const [reason, setReason] = useState('')
   const [error, setError] = useState<string | null>(null)
-  // A second click repeats the same request, which takes effect once.
+  // Reuse the request ID so that clicking twice applies the change only once.
   const [request] = useState(() => crypto.randomUUID())
   const { action } = intent
   const { destination } = intent.filter

@@ -5,7 +5,7 @@ interface ReasonProps {
   readonly setReason: (reason: string) => void
 }
 
-/** Asks for the reason that the audit log keeps. */
+/** Asks for a reason to record in the audit log. */
 export function ReasonField({ reason, setReason }: ReasonProps): JSX.Element {
   return (
     <label>
@@ -22,7 +22,7 @@ export function ReasonField({ reason, setReason }: ReasonProps): JSX.Element {
   )
 }
 
-/** Takes the focus from the drawer's Close button, but not from a field that the user is filling in. */
+/** Moves focus from the drawer's Close button without stealing it from a field the user is editing. */
 function focusFirst(input: HTMLInputElement | null): void {
   if (document.activeElement instanceof HTMLButtonElement) input?.focus()
 }

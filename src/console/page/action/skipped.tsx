@@ -3,7 +3,7 @@ import { describeAction } from '../../../operations/actions/catalogue.js'
 import type { Intent, Skipped } from '../../contract.js'
 import { countText } from '../shared/format.js'
 
-/** Names the matching events that an action leaves alone, so that its count adds up to that of the card or list. */
+/** Shows skipped events to explain why an action's count differs from the count on the card or list. */
 export function SkippedEvents({ intent, held, skipped }: Skipped & { readonly intent: Intent }): JSX.Element {
   const behind = intent.action === 'reroute' ? ', or behind one in flight' : ''
   const advice = intent.action === 'send' ? '' : ' Repeat the action in a moment, or pause the destination first.'

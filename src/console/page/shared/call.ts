@@ -23,7 +23,7 @@ export async function call<Name extends CallName>(name: Name, request: Calls[Nam
   return reply
 }
 
-/** Signals that no reply arrived, so the call may or may not have taken effect. */
+/** Thrown when no valid response arrives. The call may or may not have taken effect. */
 export class NoReplyError extends Error {}
 
 export const messageOf = (error: unknown) => (error instanceof Error ? error.message : String(error))

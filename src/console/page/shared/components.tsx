@@ -18,7 +18,10 @@ export function ErrorBanner({ error, isStale }: { readonly error: string | null;
   )
 }
 
-/** A field that takes effect on Enter or blur. With a `value` attribute, each refresh of the page would erase what is being typed. */
+/**
+ * A field that applies its value on Enter or blur. The input is uncontrolled so that a refresh doesn't erase what the user is
+ * typing.
+ */
 export function TextField({ value, ...attributes }: InputHTMLAttributes & { readonly value: string }): JSX.Element {
   const input = useRef<HTMLInputElement>(null)
   const applied = useRef('')
@@ -70,7 +73,7 @@ export function Copy({ text, children }: { readonly text: string; readonly child
   )
 }
 
-/** Says what an event waits for, with a link if that is an earlier event of its ordering key. */
+/** Shows what an event is waiting for, with a link to the blocking event if there is one. */
 export function WaitsFor({ event: { waitsFor, blockedBy } }: { readonly event: EventStatus }): JSX.Element {
   const [before, ...after] = blockedBy === null ? [] : (waitsFor?.split(blockedBy) ?? [])
   if (blockedBy === null || after.length === 0) return <>{waitsFor}</>
@@ -85,7 +88,7 @@ export function WaitsFor({ event: { waitsFor, blockedBy } }: { readonly event: E
   )
 }
 
-/** Shows a whole shell command with a button that copies it. A line never breaks inside a flag. */
+/** Shows a shell command with a Copy button. Prevents line breaks inside flags. */
 export function CommandLine({ command }: { readonly command: string }): JSX.Element {
   return (
     <div class="command">

@@ -14,13 +14,13 @@ const units = [
   [1, 's'],
 ] as const
 
-/** Formats an age for tables, such as `45 s` or `12 min`, in the largest unit of which there are at least two. */
+/** Formats an age for tables, such as `45 s` or `12 min`. Uses the largest unit that gives a value of at least 2. */
 export function shortAge(seconds: number): string {
   const [size, name] = units.find(([unit]) => seconds >= 2 * unit) ?? units[3]
   return `${Math.max(0, Math.floor(seconds / size))} ${name}`
 }
 
-/** Formats a time such as `06:20:31 UTC`, with the date unless it is today. The filters take UTC too. */
+/** Formats a time such as `06:20:31 UTC`, adding the date unless it's today. Uses UTC to match the filters. */
 export function clockText(atMs: number, nowMs: number): string {
   const time = utcText(atMs).slice(11)
   if (utcText(atMs).slice(0, 10) === utcText(nowMs).slice(0, 10)) return time
@@ -34,7 +34,7 @@ export const destinationLabel = (destination: string) => (destination === '' ? '
 
 export const capitalized = (text: string) => text.charAt(0).toUpperCase() + text.slice(1)
 
-/** Formats one of the counts of these backlogs. */
+/** Formats a backlog count, marking it as a lower bound if counting stopped at the limit. */
 export function queuedText(count: number, backlogs: readonly Backlog[]): string {
   return atLeast({ isPartial: count > 0 && areCountsLimited(backlogs) }) + numberText(count)
 }

@@ -5,7 +5,7 @@ import type { Overview } from '../../contract.js'
 
 /** Gives every page the overview data and a way to start an action. */
 export interface Outbox {
-  /** It is null until the first reply arrives. */
+  /** Null until the first response arrives. */
   readonly now: Overview | null
   /** Opens the drawer. */
   readonly plan: (intent: ActionIntent) => void
@@ -14,13 +14,15 @@ export interface Outbox {
 export const OutboxContext = createContext<Outbox>({ now: null, plan: () => undefined })
 export const useOutbox = () => useContext(OutboxContext)
 
-/** Tells whether to offer actions. They are offered until the overview says otherwise, since the server refuses them too. */
+/**
+ * Returns whether to enable actions. Defaults to true while loading, which is safe because the server enforces read-only mode.
+ */
 export const useMayWrite = (): boolean => useOutbox().now?.mayWrite !== false
 
-/** Returns the current time by the database's clock, which all ages are based on. */
+/** Returns the current time according to the database clock. All ages are based on this clock. */
 export const useNowMs = () => Date.now() + (useOutbox().now?.aheadMs ?? 0)
 
-/** Returns what a suggested command must end with to reach this outbox rather than the one in the default schema. */
+/** Returns the `--schema` flag to append to suggested commands, or an empty string for the default schema. */
 export function useSchemaFlag(): string {
   const schema = useOutbox().now?.schema ?? 'outbox'
   return schema === 'outbox' ? '' : ` --schema ${schema}`

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 
-/** Polling stops after this much inactivity, so that a forgotten tab does not keep the cluster from pausing. */
+/** Polling stops after this much inactivity so that a forgotten tab doesn't prevent the cluster from pausing. */
 const idleTimeoutMs = 15 * 60_000
 
 const target = new EventTarget()
@@ -8,7 +8,7 @@ const state = { touchedAtMs: Date.now(), answeredAtMs: 0, requests: 0, isIdle: f
 
 const emit = (name: 'refresh' | 'change') => target.dispatchEvent(new Event(name))
 
-/** Tells whether the page is visible and was used recently. */
+/** Returns whether the page is visible and was used recently. */
 export function shouldPoll(): boolean {
   if (!state.isIdle && Date.now() - state.touchedAtMs > idleTimeoutMs) {
     state.isIdle = true
@@ -17,14 +17,14 @@ export function shouldPoll(): boolean {
   return !document.hidden && !state.isIdle
 }
 
-/** Reloads everything on the page, and resumes polling. */
+/** Reloads all data on the page and resumes polling. */
 export function refreshAll(): void {
   Object.assign(state, { touchedAtMs: Date.now(), isIdle: false })
   emit('refresh')
   emit('change')
 }
 
-/** Records the time of a reply and the number of database requests that it took. */
+/** Records when a response arrived and how many database requests it required. */
 export function recordReply(requests: number): void {
   state.requests += requests
   state.answeredAtMs = Date.now()
@@ -50,7 +50,7 @@ function touch(): void {
 }
 for (const name of ['pointerdown', 'keydown', 'hashchange']) addEventListener(name, touch)
 
-/** Returns the time of the last reply, the total of database requests, and whether polling has stopped. */
+/** Returns the time of the last response, the total number of database requests, and whether polling has stopped. */
 export function usePollingState(): Readonly<typeof state> {
   const [seen, see] = useState({ ...state })
   useEffect(() => {

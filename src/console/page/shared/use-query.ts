@@ -4,13 +4,13 @@ import { call, messageOf } from './call.js'
 import { shouldPoll, onRefresh } from './polling.js'
 
 export interface QueryResult<Name extends CallName> {
-  /** It is undefined until the first reply arrives. */
+  /** Undefined until the first response arrives. */
   readonly answer: Calls[Name]['answer'] | null | undefined
-  /** The error of the last call. If it is set, the data is stale. */
+  /** The error from the last call. If set, the data is stale. */
   readonly error: string | null
 }
 
-/** A slow call is followed by a rest of this many times its duration, so that an open page burdens a slow database little. */
+/** After a slow call, wait this multiple of its duration to limit the load on a struggling database. */
 const restFactor = 10
 const slowMs = 2000
 const maxRestMs = 5 * 60_000
@@ -28,7 +28,7 @@ export function useQuery<Name extends CallName>(
   useEffect(() => {
     if (request === null) return
     let isLoading = false
-    // A call that began before a refresh was requested may return data from before the user's action.
+    // A call already in flight when a refresh is requested may return data from before the user's action.
     let isOutdated = false
     let isCancelled = false
     let restsUntilMs = 0
@@ -63,7 +63,7 @@ export function useQuery<Name extends CallName>(
     }
   }, [name, key, everySeconds])
 
-  // A reply to an earlier request must not appear as the result of this one.
+  // Ignore results that belong to a previous request.
   return {
     answer: reply?.key === key ? reply.answer : undefined,
     error: failure?.key === key ? failure.error : null,
