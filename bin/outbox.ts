@@ -30,7 +30,7 @@ async function stopWithParent(controller: AbortController): Promise<void> {
   const { parentExited } = await import('../src/local/parent-process.js')
   await parentExited()
   const advice = process.argv[2] === 'local' ? '. Use --detach to keep it running' : ''
-  if (!controller.signal.aborted) process.stderr.write(`outbox: stopping, because its parent process has exited${advice}\n`)
+  if (!controller.signal.aborted) process.stderr.write(`outbox: stopping because its parent process exited${advice}\n`)
   controller.abort()
 }
 
@@ -42,7 +42,7 @@ function onOutputError(stream: NodeJS.WriteStream, { code }: NodeJS.ErrnoExcepti
   const hasReaderLeft = code === 'EPIPE' || code === 'ECONNRESET' || stream.isTTY
   if (hasReaderLeft || stream !== process.stdout || hasLostOutput) return
   hasLostOutput = true
-  process.stderr.write(`outbox: the output is incomplete, because standard output cannot be written (${code})\n`)
+  process.stderr.write(`outbox: the output is incomplete because writing to standard output failed (${code})\n`)
 }
 for (const stream of [process.stdout, process.stderr]) stream.on('error', (error: Error) => onOutputError(stream, error))
 // A write can fail after the command has returned.

@@ -11,7 +11,7 @@ export const actionCommands: readonly ActionCommand[] = [
     examples: [
       ['outbox retry --error Webhook400 --dry-run', 'count the matching events'],
       ['outbox retry --destination queue --status failed --limit all --reason "fixed"', 'only the failed events'],
-      ['outbox retry --destination queue --status pending --reason "it is back"', 'do not wait after an outage'],
+      ['outbox retry --destination queue --status pending --reason "it is back"', 'skip the backoff after an outage'],
     ],
   },
   {
@@ -29,7 +29,7 @@ export const actionCommands: readonly ActionCommand[] = [
     action: 'reroute',
     ...eventActions.reroute,
     examples: [
-      ['outbox reroute --destination old --to bus --limit all --reason "old is gone"', 'events of a removed destination'],
+      ['outbox reroute --destination old --to bus --limit all --reason "old is gone"', 'events for a removed destination'],
       ['outbox reroute --destination "" --type OrderPaid --to bus --limit all --reason "had no route"', 'events without a route'],
     ],
   },
@@ -44,8 +44,8 @@ export const actionCommands: readonly ActionCommand[] = [
     action: 'discard',
     ...eventActions.discard,
     examples: [
-      ['outbox discard --type OrderPaid --written-from 3h --written-until 2h --dry-run', 'count the events of a period'],
-      [`outbox discard --id ${id} --status failed --reason invalid`, 'drop it only where it has failed'],
+      ['outbox discard --type OrderPaid --written-from 3h --written-until 2h --dry-run', 'count events in a time range'],
+      [`outbox discard --id ${id} --status failed --reason invalid`, 'discard it only where it failed'],
     ],
   },
   {

@@ -32,19 +32,19 @@ const toText = (lines: readonly string[]): string => `${lines.join('\n')}\n`
 const PROGRESS_MS = 5000
 
 const SEE_ALL_ROWS =
-  "adopt must see every row. Connect as a role with BYPASSRLS, or as the table's owner after ALTER TABLE ... NO FORCE ROW LEVEL SECURITY"
+  "adopt must be able to read every row. Connect as a role with BYPASSRLS, or as the table's owner after ALTER TABLE ... NO FORCE ROW LEVEL SECURITY"
 
 /** Creates `outbox adopt`. */
 export function adoptCommand({ terminal, willChange }: CommandContext): Command {
   const command = new Command('adopt')
-    .description("Forward the rows of a service's own outbox table, so that the relay replaces its poller.")
+    .description("Forward rows from a service's existing outbox table so that the relay can replace its poller.")
     .requiredOption('--table <name>', 'the table, as name or schema.name')
-    .option('--map <field=value...>', 'the column or SQL expression of an event field; ordering_key turns on ordering')
+    .option('--map <field=value...>', 'map an event field to a column or SQL expression; ordering_key enables ordering')
     .option('--where <condition>', 'the rows to forward and mark, if other workers share the table (default: all)')
     .option('--pending <condition>', 'the existing rows to send (default: none)')
-    .option('--order-by <columns>', 'their order (default: a serial column, or else created_at)')
-    .option('--mark <assignments>', 'mark each row as sent, as in the SET clause of an UPDATE')
-    .addOption(new Option('--dry-run', 'check the existing rows, and change nothing').conflicts(['print', 'undo']))
+    .option('--order-by <columns>', 'sort order for pending rows (default: a serial column, otherwise created_at)')
+    .option('--mark <assignments>', 'mark each row as sent, using the syntax of a SQL SET clause')
+    .addOption(new Option('--dry-run', 'check the existing rows without making changes').conflicts(['print', 'undo']))
     .addOption(new Option('--print', 'print the SQL instead of running it').conflicts('json'))
     .option('--undo', 'remove the trigger')
     .option(...jsonFlag)
@@ -137,7 +137,7 @@ function otherProgress(terminal: Terminal): Pick<AdoptionContext, 'onWait' | 'on
     },
     onRelease(rows, writers) {
       show(
-        `sent ${countOf(rows, 'row')} that waited for the backfill${writers === 'slowed' ? '; slowing the writers to catch up' : ''}`,
+        `sent ${countOf(rows, 'row')} held during the backfill${writers === 'slowed' ? '; throttling writers to catch up' : ''}`,
       )
     },
   }
@@ -153,8 +153,8 @@ async function undo(context: AdoptionContext, options: AdoptOptions): Promise<Ou
   if (options.json === true) return { table, changed: state !== 'undone' }
   const results = {
     undone: `${table} is not adopted, so nothing was changed.`,
-    forwarding: `New rows of ${table} are no longer forwarded. The events that the outbox has are still delivered.`,
-    moving: `New rows of ${table} are no longer forwarded. Its backfill was unfinished: some pending rows were not sent, and newer ones were.`,
+    forwarding: `New rows in ${table} are no longer forwarded. Events already in the outbox will still be delivered.`,
+    moving: `New rows in ${table} are no longer forwarded. The backfill was unfinished, so some pending rows were not sent even though newer rows were.`,
   }
   return toText([printable(results[state])])
 }

@@ -61,7 +61,7 @@ export function consoleCommand({ terminal }: CommandContext): Command {
 }
 
 function page(text: string): string {
-  if (!text.startsWith('#/')) throw new InvalidArgumentError("It must be a page of the console, e.g. '#/events?status=failed'.")
+  if (!text.startsWith('#/')) throw new InvalidArgumentError("It must be a console page, e.g. '#/events?status=failed'.")
   return new URL(text, 'http://console').hash
 }
 

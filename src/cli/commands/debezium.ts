@@ -16,15 +16,15 @@ interface DebeziumOptions extends ConnectionOptions {
 /** Creates `outbox debezium`. */
 export function debeziumCommand({ terminal }: CommandContext): Command {
   const command = new Command('debezium')
-    .description("Print the configuration of this outbox's Debezium connector. Changes nothing.")
-    .option('--config <file...>', 'needed if a destination has mapped headers, bytes or tombstones')
+    .description('Print the Debezium connector configuration for this outbox without making changes.')
+    .option('--config <file...>', 'configuration file; required if a destination uses mapped headers, bytes or tombstones')
     .option('--sql', 'print the SQL that prepares the database for the connector instead')
   return addConnectionOptions(command, 60)
     .addHelpText(
       'after',
       examples([
         ['outbox debezium', "JSON for Kafka Connect's REST API"],
-        ['outbox debezium --sql', 'the grants, and on PostgreSQL the publication and the slot'],
+        ['outbox debezium --sql', 'the grants, plus the publication and slot on PostgreSQL'],
       ]),
     )
     .action(async (options: DebeziumOptions) => {

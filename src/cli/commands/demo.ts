@@ -26,8 +26,8 @@ export function demoCommand({ terminal, finish }: CommandContext): Command {
   return (
     new Command('demo')
       .description('Follow an order from its INSERT to the queue, then simulate an outage and a relay crash.')
-      .addOption(engineOption('the database (default: postgres); mysql runs the mysqld on the PATH'))
-      .option('--verbose', 'show the logs of the relay too')
+      .addOption(engineOption('database engine (default: postgres); mysql uses mysqld from your PATH'))
+      .option('--verbose', 'also show the relay logs')
       // Tests use this flag to prove that the final count detects lost messages.
       .addOption(new Option('--lose-messages').hideHelp())
       .option(...jsonFlag)
@@ -58,7 +58,7 @@ async function runDemo(options: DemoCommandOptions, terminal: Terminal): Promise
     stop: terminal.stopSignal({ endsByItself: true }),
   })
   if (result === undefined) {
-    terminal.err('outbox: interrupted; everything is stopped and removed\n')
+    terminal.err('outbox: interrupted; everything was stopped and removed\n')
     return exitCode.interrupted
   }
   say(next)

@@ -26,7 +26,7 @@ interface DoctorOptions extends ConnectionOptions {
 export function doctorCommand(context: CommandContext): Command {
   const { terminal, finish } = context
   const command = new Command('doctor')
-    .description('Run all health checks, and print the fix for each problem.')
+    .description('Run all health checks and print the fix for each problem.')
     .option('--repair', 'queue lost events, including delivered or discarded events whose receipts were deleted')
     .addOption(reasonOption('required with --repair'))
     .option(...jsonFlag)
@@ -34,7 +34,7 @@ export function doctorCommand(context: CommandContext): Command {
     .addHelpText(
       'after',
       examples([
-        ['outbox doctor', 'a line for each check; exit code 1 if anything is wrong'],
+        ['outbox doctor', 'one line per check; exit code 1 if anything is wrong'],
         ['outbox doctor --repair --reason "trigger was off"', 'queue events that the trigger missed'],
       ]),
     )
@@ -86,7 +86,7 @@ async function checkFormat1(database: SqlDatabase, schema: string): Promise<read
       name: 'format1',
       ok: false,
       heals: false,
-      text: `${found.schema}.outbox is of format 1, and its takeover has not ${found.state === 'untouched' ? 'begun' : 'finished'}`,
+      text: `${found.schema}.outbox uses the legacy schema (format 1), and its takeover has not ${found.state === 'untouched' ? 'started' : 'finished'}`,
       help: 'deploy this release, or run outbox migrate --config <file> (docs/reference/upgrade.md)',
     }))
 }

@@ -39,15 +39,18 @@ const flags: SelectorNames = {
 /** Creates `outbox erase`. Only a dry run prints the search value because job output often ends up in logs. */
 export function eraseCommand(context: CommandContext): Command {
   const command = new Command('erase')
-    .description('Remove events in every state from this outbox, for good. For personal data.')
-    .option('--id <id...>', 'this event, or up to 100')
-    .option('--aggregate <id>', 'events of this aggregate, e.g. a customer')
+    .description('Permanently delete events from this outbox, regardless of status. Use this to erase personal data.')
+    .option('--id <id...>', 'events with these IDs (up to 100)')
+    .option('--aggregate <id>', 'events for this aggregate, e.g. a customer')
     .option('--aggregate-type <type>', 'only if the aggregate has this type')
-    .option('--key <key>', 'events of this ordering key')
-    .option('--containing <text>', 'events with this text in their payload, headers or keys; at least 6 characters, in any case')
-    .option('--dry-run', 'count the matching events, and show why they match; change nothing')
+    .option('--key <key>', 'events with this ordering key')
+    .option(
+      '--containing <text>',
+      'events with this text in their payload, headers or keys; at least 6 characters, case-insensitive',
+    )
+    .option('--dry-run', 'count the matching events and show why they match without making changes')
     .addOption(
-      new Option('--max-seconds <seconds>', 'give up, and exit with 1, if something is still left after this time')
+      new Option('--max-seconds <seconds>', 'stop with exit code 1 if the erasure takes longer than this')
         .argParser(integerBetween(1, 86_400))
         .default(900),
     )
@@ -57,8 +60,8 @@ export function eraseCommand(context: CommandContext): Command {
     .addHelpText(
       'after',
       examples([
-        ['outbox erase --containing jane@example.com --dry-run', 'what would be erased'],
-        ['outbox erase --aggregate c-1042 --reason "request 88"', 'erase the events of one customer'],
+        ['outbox erase --containing jane@example.com --dry-run', 'preview what would be erased'],
+        ['outbox erase --aggregate c-1042 --reason "request 88"', 'erase all events for one customer'],
       ]),
     )
     .action(async (options: EraseOptions) => {
@@ -150,8 +153,8 @@ async function erase(
   if (done) return
   const cause =
     waiting > 0
-      ? `it waits for ${waiting} in flight or in an open transaction`
-      : 'the search takes longer, or a service still writes matching events'
+      ? `still waiting for ${waiting} in flight or in an open transaction`
+      : 'the search needs more time, or a service is still writing matching events'
   terminal.err(`outbox: the erasure is unfinished after ${options.maxSeconds} s (--max-seconds): ${cause}. Run it again\n`)
 }
 

@@ -21,8 +21,8 @@ async function probeDatabase(url: string): Promise<string | undefined> {
   const { host, port, socketPath, redacted } = parseDatabaseUrl(url)
   if (socketPath !== undefined) return undefined
   const code = await tryToConnect(host, port)
-  if (code === 'ENOTFOUND') return `the host of ${redacted} is unknown. Check the URL`
-  if (code === 'ECONNREFUSED') return `connection refused at ${redacted}. Check the URL, and that the database is running`
+  if (code === 'ENOTFOUND') return `the host in ${redacted} could not be resolved. Check the URL`
+  if (code === 'ECONNREFUSED') return `connection refused at ${redacted}. Check the URL and make sure the database is running`
   return undefined
 }
 

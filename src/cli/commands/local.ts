@@ -30,17 +30,21 @@ interface LocalOptions {
 /** Creates `outbox local`. */
 export function localCommand({ terminal, finish }: CommandContext): Command {
   return new Command('local')
-    .description('Run a whole local stack: PostgreSQL or MySQL, RDS Data API, SQS, SNS, EventBridge and relays, until Ctrl-C.')
+    .description('Start a local stack: PostgreSQL or MySQL, RDS Data API, SQS, SNS, EventBridge and relays. Runs until Ctrl-C.')
     .usage('[options] [-- command...]')
-    .argument('[command...]', 'run this with the stack in its environment, and stop the stack when it ends')
+    .argument('[command...]', 'command to run with the environment variables for the stack, which stops when the command exits')
     .addOption(
       new Option('--port <number>', 'port to listen on; 0 picks a free one (default: 4566; with a command: 0)').argParser(
         integerBetween(0, 65_535),
       ),
     )
-    .addOption(new Option('--relays <number>', 'relay processes; 0 starts none').argParser(integerBetween(0, 64)).default(1))
-    .option('--config <file>', 'take destinations, routes and settings from the configuration file of cdk deploy')
-    .addOption(engineOption('the database (default: postgres); mysql runs the mysqld on the PATH'))
+    .addOption(
+      new Option('--relays <number>', 'number of relay processes; 0 disables the relay')
+        .argParser(integerBetween(0, 64))
+        .default(1),
+    )
+    .option('--config <file>', 'read destinations, routes and settings from the configuration file used by cdk deploy')
+    .addOption(engineOption('database engine (default: postgres); mysql uses mysqld from your PATH'))
     .option('--mysql-url <url>', 'use a running MySQL server: mysql://user:password@host:port')
     .option('--data <directory>', 'keep the database here across restarts (default: a temporary directory, removed at exit)')
     .option('--resource-arn <arn>', 'cluster ARN that the local Data API accepts (default: a built-in one)')
@@ -52,11 +56,11 @@ export function localCommand({ terminal, finish }: CommandContext): Command {
       'after',
       examples([
         ['outbox local', 'one relay, on port 4566'],
-        ['outbox local -- npm test', 'run your tests with it, on a free port'],
-        ['outbox local --port 0 --json', 'for a script: a free port, and one JSON line when ready'],
+        ['outbox local -- npm test', 'run your tests against the stack on a free port'],
+        ['outbox local --port 0 --json', 'use a free port and print one JSON line when ready'],
         ['outbox local --data ./outbox-data', 'keep the events across restarts'],
         ['outbox local --engine mysql', 'on MySQL'],
-        ['outbox local --config outbox.json', 'the destinations and routes that you deploy'],
+        ['outbox local --config outbox.json', 'use the destinations and routes that you deploy'],
       ]),
     )
     .action(async (command: readonly string[], options: LocalOptions) => finish(await runLocal(command, options, terminal)))
@@ -65,7 +69,7 @@ export function localCommand({ terminal, finish }: CommandContext): Command {
 async function runLocal(command: readonly string[], options: LocalOptions, terminal: Terminal): Promise<number> {
   const hasCommand = command.length > 0
   if (hasCommand && options.json === true)
-    throw new ConfigurationError('--json', '--json cannot be used with a command, which has stdout for itself')
+    throw new ConfigurationError('--json', '--json cannot be used with a command because stdout is reserved for its output')
   const interrupted = hasCommand ? exitCode.interrupted : exitCode.ok
   const stop = terminal.stopSignal({ detached: options.detach === true })
   const { startLocalStack } = await import('../../local/index.js')

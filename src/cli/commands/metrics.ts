@@ -30,7 +30,7 @@ export function metricsCommand({ terminal }: CommandContext): Command {
       'after',
       examples([
         ['outbox metrics', 'at http://127.0.0.1:9464/metrics'],
-        ['outbox metrics --once', 'print them'],
+        ['outbox metrics --once', 'print the metrics and exit'],
       ]),
     )
     .action(async (options: MetricsOptions) => {
@@ -40,8 +40,8 @@ export function metricsCommand({ terminal }: CommandContext): Command {
       await withDatabase(connection, async (database: SqlDatabase) => {
         const { installation, schemaVersion: installed } = await readMeta(database, schema)
         if (installed < schemaVersion) {
-          const cause = `the schema has version ${installed}, and this release needs ${schemaVersion}`
-          terminal.err(`outbox: lost events and refused rows are not measured, because ${cause}: run "outbox migrate"\n`)
+          const cause = `the schema is at version ${installed} and this release requires ${schemaVersion}`
+          terminal.err(`outbox: lost events and refused rows are not measured because ${cause}: run "outbox migrate"\n`)
         }
         const read = () => readMetrics(database, schema, installation ?? '')
         if (options.once === true) {

@@ -24,14 +24,14 @@ interface PauseOptions extends ConnectionOptions {
 
 const exampleOf = {
   pause: ['outbox pause --destination queue --reason "consumer maintenance"', 'hold its events in the outbox'],
-  resume: ['outbox resume --destination queue --reason "maintenance is over"', 'deliver what has waited'],
+  resume: ['outbox resume --destination queue --reason "maintenance is over"', 'deliver the waiting events'],
 } as const
 
 /** Creates `outbox pause` or `outbox resume`. Both succeed if the destination is in that state already. */
 export function pauseCommand(action: PauseChange['action'], { terminal, willChange }: CommandContext): Command {
   const command = new Command(action)
     .description(pauseDescriptions[action])
-    .argument('[destination]', 'the same as --destination')
+    .argument('[destination]', 'alternative to --destination')
     .option('--destination <name>', `the destination to ${action}`)
     .addOption(reasonOption('required'))
     .option(...jsonFlag)
@@ -54,23 +54,26 @@ export function pauseCommand(action: PauseChange['action'], { terminal, willChan
       else terminal.out(`"${printable(destination)}" ${resultText(result, connection.schema)}\n`)
       if (isConfigured) return
       terminal.err(
-        `outbox: "${printable(destination)}" was removed or renamed, so this has no effect on any delivery. See "outbox status"\n`,
+        `outbox: "${printable(destination)}" was removed or renamed, so this has no effect on delivery. See "outbox status"\n`,
       )
     })
 }
 
 function readDestination(argument: string | undefined, option: string | undefined): string {
   if (argument !== undefined && option !== undefined) {
-    throw new ConfigurationError('--destination', `the destination is given twice, as "${argument}" and "${option}". Give one`)
+    throw new ConfigurationError(
+      '--destination',
+      `the destination was specified twice, as "${argument}" and "${option}". Specify only one`,
+    )
   }
   const destination = argument ?? option
   if (destination !== undefined) return destination
-  throw new ConfigurationError('--destination', '--destination is not set. It must be a destination that outbox status lists')
+  throw new ConfigurationError('--destination', '--destination is not set. Specify a destination listed by outbox status')
 }
 
 function resultText({ action, destination, changed, heldBy }: PauseChange & PauseResult, schema: string): string {
   if (action === 'resume') return changed ? 'is resumed' : 'was not paused by an operator'
-  if (!changed) return heldBy === undefined ? 'was paused already' : printable(alreadyPausedText(heldBy, Date.now()))
+  if (!changed) return heldBy === undefined ? 'was already paused' : printable(alreadyPausedText(heldBy, Date.now()))
   const resume = commandLine({ action: 'resume', filter: { destination } })
   return `is paused. Events in flight may still arrive, and the backlog alarm stays active. To resume: ${inSchema(resume, schema)}`
 }

@@ -60,16 +60,23 @@ interface Selection extends CommandContext {
 /** Creates `outbox refused`. */
 export function refusedCommand(context: CommandContext): Command {
   const command = new Command('refused')
-    .description('List the rows of adopted tables that could not become events; correct and send them, or discard them.')
+    .description('List, correct and send, or discard rows from adopted tables that could not be converted to events.')
     .addArgument(new Argument('[action]', 'what to do with the rows').choices(Object.keys(flagsOf)).default('list'))
-    .addOption(new Option('--row <number...>', 'this row of the list, or several').argParser(addRow))
-    .option('--table <name>', 'rows of this adopted table')
+    .addOption(new Option('--row <number...>', 'one or more row numbers from the list').argParser(addRow))
+    .option('--table <name>', 'rows from this adopted table')
     .option('--column <name>', 'rows that were refused because of this column, e.g. payload')
     .addOption(new Option('--all', 'every refused row').conflicts(['row', 'table', 'column']))
-    .option('--payload', 'show: print the payload, to a file or pipe alone; the audit log records the access')
-    .addOption(new Option('--source-row', "show: the same for the row's own columns, if the mapping failed").conflicts('payload'))
+    .option(
+      '--payload',
+      'show: print the payload and record the access in the audit log; redirected output contains only the payload',
+    )
+    .addOption(
+      new Option('--source-row', 'show: like --payload, but print the original columns if the mapping failed').conflicts(
+        'payload',
+      ),
+    )
   addCorrectionOptions(command)
-    .option('--dry-run', 'print what would be sent or discarded; change nothing')
+    .option('--dry-run', 'print what would be sent or discarded without making changes')
     .addOption(
       new Option('--limit <number>', 'maximum number of rows, oldest first (default: 20 to list, 1000 to change)').argParser(
         integerBetween(1, 10_000),
@@ -84,9 +91,9 @@ export function refusedCommand(context: CommandContext): Command {
         ['outbox refused', 'the oldest rows, with their reasons'],
         ['outbox refused show --row 7 --payload > event.json', 'save a payload to edit it'],
         ['outbox refused send --row 7 --payload-file event.json --reason "typo"', 'send it'],
-        ['outbox refused send --column payload --unquote --dry-run', 'try a fix on many'],
+        ['outbox refused send --column payload --unquote --dry-run', 'preview a fix for multiple rows'],
         ['outbox refused send --row 8 --set event_type=Paid --reason "was empty"', 'replace a value'],
-        ['outbox refused discard --row 9 --reason "a test"', 'delete it for good'],
+        ['outbox refused discard --row 9 --reason "a test"', 'delete a row permanently'],
       ]),
     )
     .action(async (action: Action, options: RefusedOptions) => {
@@ -120,7 +127,7 @@ async function list({ terminal, database, options, filter, rows, more }: Selecti
     return
   }
   terminal.out(`${rows.length === 0 ? describeNone(filter) : refusedRowLines(rows, nowMs).join('\n')}\n`)
-  if (more) terminal.err(`outbox: there are more; the oldest ${rows.length} are shown (--limit)\n`)
+  if (more) terminal.err(`outbox: showing only the oldest ${rows.length}; use --limit to see more\n`)
 }
 
 async function show({ terminal, finish, database, connection, options, filter, rows: [row] }: Selection): Promise<void> {
@@ -151,7 +158,7 @@ async function show({ terminal, finish, database, connection, options, filter, r
 async function send(selection: Selection, correction: Correction, audit: Audit | null): Promise<void> {
   const { terminal, finish, database, connection, options, rows } = selection
   if (options.payloadFile !== undefined && rows.length > 1) {
-    terminal.err(`outbox: --payload-file gives all ${rows.length} rows the same payload; --row selects one\n`)
+    terminal.err(`outbox: --payload-file gives all ${rows.length} rows the same payload; use --row to select one\n`)
   }
   const { sent, stillRefused } = await withProgress(terminal, 'sending', () =>
     sendRefusedRows(database, connection.schema, { rows, correction }, audit),
@@ -161,7 +168,7 @@ async function send(selection: Selection, correction: Correction, audit: Audit |
   finish(exitCode.usage)
   if (options.json === true) return
   const lines = sampleLines(stillRefused, (one) => `row ${one.row}: ${one.reason} (${flagsThatCorrect(one, correction)})`)
-  terminal.err(`outbox: still refused, and unchanged: ${countOf(stillRefused.length, 'row')}\n${lines.join('\n')}\n`)
+  terminal.err(`outbox: still refused and left unchanged: ${countOf(stillRefused.length, 'row')}\n${lines.join('\n')}\n`)
 }
 
 async function discard(selection: Selection, audit: Audit | null): Promise<void> {
@@ -192,14 +199,14 @@ function printChange({ terminal, finish, options, filter, more }: Selection, cha
   } else if (stillRefused.length === 0) terminal.err(`outbox: ${describeNone(filter)} to ${action}\n`)
   const absent = more ? [] : (filter.rows ?? []).filter((number) => ![...rows, ...stillRefused].some(({ row }) => row === number))
   if (count > 0 && absent.length > 0) terminal.err(`outbox: skipped: there are ${describeNone({ ...filter, rows: absent })}\n`)
-  if (more) terminal.err(`outbox: there are more than one command takes (--limit)${dryRun ? '' : ': repeat it'}\n`)
+  if (more) terminal.err(`outbox: more rows match than --limit allows${dryRun ? '' : ': rerun the command'}\n`)
 }
 
 function describeNone({ rows, table, column }: RefusedRowFilter): string {
   const parts = [
     rows && `with the number ${rows.join(' or ')}`,
-    table && `of the table ${JSON.stringify(table)}`,
-    column && `with a fault in ${JSON.stringify(column)}`,
+    table && `from table ${JSON.stringify(table)}`,
+    column && `with a problem in ${JSON.stringify(column)}`,
   ]
   return ['no refused rows', ...parts.filter((part) => part)].join(' ')
 }
@@ -210,24 +217,27 @@ function rejectForeignFlags(command: Command, action: Action): void {
     const actions = Object.entries(flagsOf).flatMap(([name, flags]) => (takes(flags, option) ? [name] : []))
     if (actions.length === 0 || actions.includes(action) || command.getOptionValue(option.attributeName()) === undefined) continue
     const flag = `--${option.name()}`
-    throw new ConfigurationError(flag, `${flag} is not for "refused ${action}". The action must be ${actions.join(' or ')}`)
+    throw new ConfigurationError(
+      flag,
+      `${flag} cannot be used with "refused ${action}". The action must be ${actions.join(' or ')}`,
+    )
   }
 }
 
 function readRowFilter(action: Action, { row: rows, table, column, all }: RefusedOptions): RefusedRowFilter {
   if (action === 'show' && rows?.length !== 1) {
-    throw new ConfigurationError('--row', 'show needs --row. It must be one number that outbox refused lists')
+    throw new ConfigurationError('--row', 'show requires --row. Specify one row number listed by outbox refused')
   }
   if (action !== 'list' && [rows, table, column, all].every((flag) => flag === undefined)) {
     throw new ConfigurationError(
       '--all',
-      `${action} has no filter. It must be at least one of --row, --table, --column; or --all`,
+      `${action} requires a filter. Specify at least one of --row, --table, --column; or use --all`,
     )
   }
   return { rows, table, column }
 }
 
 function addRow(given: string, before: readonly number[] = []): readonly number[] {
-  if (!/^\d{1,15}$/.test(given.trim())) throw new InvalidArgumentError('It must be a number that outbox refused lists.')
+  if (!/^\d{1,15}$/.test(given.trim())) throw new InvalidArgumentError('It must be a row number listed by outbox refused.')
   return [...before, Number(given)]
 }

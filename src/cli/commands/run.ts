@@ -22,11 +22,11 @@ interface RunOptions extends ConnectionOptions {
 /** Creates `outbox run`. */
 export function runCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('run')
-    .description('Run the relay, cleanup and monitor in this process, until SIGTERM or Ctrl-C.')
+    .description('Run the relay, cleanup and monitor in this process until SIGTERM or Ctrl-C.')
     .requiredOption('--config <file>', 'configuration file with the installation and its destinations')
-    .addOption(new Option('--once', 'deliver what is due, clean up and exit').conflicts(['port', 'host']))
+    .addOption(new Option('--once', 'deliver due events, clean up and exit').conflicts(['port', 'host']))
     .addOption(
-      new Option('--port <number>', 'port of /healthz, /readyz and /metrics; 0 picks a free one')
+      new Option('--port <number>', 'port for /healthz, /readyz and /metrics; 0 picks a free one')
         .argParser(integerBetween(0, 65_535))
         .default(9464),
     )
@@ -40,9 +40,9 @@ export function runCommand({ terminal, finish }: CommandContext): Command {
     .addHelpText(
       'after',
       examples([
-        ['outbox run --config outbox.json', 'deliver events until it is stopped'],
-        ['outbox run --config outbox.json --host 0.0.0.0', 'the same in a container'],
-        ['outbox run --config outbox.json --once', 'from cron, or in a test'],
+        ['outbox run --config outbox.json', 'deliver events until stopped'],
+        ['outbox run --config outbox.json --host 0.0.0.0', 'run in a container'],
+        ['outbox run --config outbox.json --once', 'run from cron or in a test'],
       ]),
     )
     .action(async (options: RunOptions) => finish(await run(options, terminal)))

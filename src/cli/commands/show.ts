@@ -31,10 +31,10 @@ const maxTerminalBytes = 256 * 1024
 export function showCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('show')
     .description('Show the history of one event: deliveries, failures, operator actions and consumers.')
-    .addArgument(new Argument('<id>', "the event's id").argParser(eventId))
+    .addArgument(new Argument('<id>', 'the event ID').argParser(eventId))
     .option(
       '--payload',
-      'print the payload: to a file or pipe alone, to a terminal its first 256 KiB; the audit log records the access',
+      'print the payload (up to 256 KiB in a terminal) and record the access in the audit log; redirected output contains only the payload',
     )
     .option(...jsonFlag)
   return addConnectionOptions(command, 60)
@@ -49,7 +49,9 @@ export function showCommand({ terminal, finish }: CommandContext): Command {
       const connection = readConnection(options, terminal)
       const { schema } = connection
       const reportMissing = (): void => {
-        terminal.err(`outbox: there is no event ${printable(typedId)} in schema "${schema}"; one past its retention is deleted\n`)
+        terminal.err(
+          `outbox: there is no event ${printable(typedId)} in schema "${schema}"; events are deleted after the retention period\n`,
+        )
         finish(exitCode.nothing)
       }
       await withDatabase(connection, async (database) => {
@@ -98,7 +100,8 @@ async function printPayload(
     terminal.out(isTerminal ? printableJson(part) : part)
   }
   if (isTerminal) terminal.out('\n')
-  if (bytes > maxBytes) terminal.err(`outbox: showing ${maxBytes} of ${bytes} bytes; redirect the output to a file to get all\n`)
+  if (bytes > maxBytes)
+    terminal.err(`outbox: showing ${maxBytes} of ${bytes} bytes; redirect the output to a file to get the full payload\n`)
   return isFound
 }
 
@@ -115,10 +118,10 @@ function detailLines({ event, destinations, history, inbox }: EventDetails, nowM
     const { destination, sinceMs, attempts, waitsFor, lastErrorCode, lastError, behind } = place
     const status = statusLabel(place.status, place.brokerMessageId)
     const since = sinceMs === null ? '' : ` (${relativeText(sinceMs, nowMs)})`
-    const waits = waitsFor === null ? '' : `; waits for ${waitsFor}`
+    const waits = waitsFor === null ? '' : `; waiting for ${waitsFor}`
     const error = lastErrorCode === null ? '' : `; last error ${lastErrorCode}: ${lastError ?? ''}`
     const later = `${behind >= maxCountedEvents ? 'at least ' : ''}${countOf(behind, 'later event')}`
-    const others = behind === 0 ? '' : `; ${later} of its ordering key ${behind === 1 ? 'waits' : 'wait'} for it`
+    const others = behind === 0 ? '' : `; ${later} with the same ordering key ${behind === 1 ? 'is' : 'are'} waiting for it`
     return [destination || '(no route)', `${status}${since}, ${countOf(attempts, 'attempt')}${waits}${others}${error}`] as const
   })
   const steps = [

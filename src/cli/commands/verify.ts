@@ -27,7 +27,7 @@ const columns: readonly Column<StepResult>[] = [
 /** Creates `outbox verify`. */
 export function verifyCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('verify')
-    .description('Check that the outbox works on your database, in a scratch schema that is removed afterwards.')
+    .description('Check that the outbox works on your database, using a temporary schema.')
     .option(...jsonFlag)
   addConnectionOptions(command, 300)
   // --schema has no effect here, but accept it because scripts may pass the same connection flags to every command.
@@ -36,8 +36,8 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
     .addHelpText(
       'after',
       examples([
-        ['outbox verify', 'connect as the user who will migrate; exit code 1 if a check fails'],
-        ['outbox verify --json', 'the same report for a script'],
+        ['outbox verify', 'connect as the migration user; exit code 1 if a check fails'],
+        ['outbox verify --json', 'print the report as JSON'],
       ]),
     )
     .action(async (options: VerifyOptions) => {
@@ -64,7 +64,7 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
       if (options.json === true) writeJson(terminal, { ok, ...facts, checks })
       else terminal.out([...fieldLines(Object.entries(facts)), '', ...tableLines(columns, checks), ''].join('\n'))
       if (checks.at(-1)?.status === 'failed') {
-        terminal.err(`outbox: schema "${schema}" or its roles may be left. docs/guide/remove.md says how to remove them\n`)
+        terminal.err(`outbox: schema "${schema}" or its roles may still exist. To remove them, see docs/guide/remove.md\n`)
       }
       if (!ok) finish(stop.aborted ? exitCode.interrupted : exitCode.failed)
     })

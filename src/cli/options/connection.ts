@@ -46,7 +46,7 @@ export function addConnectionOptions(command: Command, timeoutSeconds: number): 
         'clusterArn',
       ),
     )
-    .option('--cluster-arn <arn>', `Aurora cluster with its Data API on (${databaseSettings.resourceArn.env})`)
+    .option('--cluster-arn <arn>', `Aurora cluster with the Data API enabled (${databaseSettings.resourceArn.env})`)
     .option('--secret-arn <arn>', `secret with the database user's name and password (${databaseSettings.secretArn.env})`)
     .option('--database <name>', `database that holds the outbox (${databaseSettings.database.env})`)
     .option('--schema <name>', `schema of the outbox (${databaseSettings.schema.env}; default: outbox)`)
@@ -103,7 +103,7 @@ function readDirectConnection({ url, source }: GivenUrl, options: ConnectionOpti
   if (options.database !== undefined && options.database !== database) {
     throw new ConfigurationError(
       '--database',
-      `--database is "${options.database}", but ${source} names the database "${database}". Change the URL, and omit --database`,
+      `--database is "${options.database}", but ${source} specifies the database "${database}". Change the URL and omit --database`,
     )
   }
   // A secret exported along with a cluster ARN belongs to that cluster, so don't send it to a different server.
@@ -128,7 +128,7 @@ function readDataApiConnection(options: ConnectionOptions, terminal: Terminal): 
   if (Object.values(all).every((value) => value === undefined))
     throw new ConfigurationError(
       databaseSettings.resourceArn.env,
-      'no database connection is configured. Set OUTBOX_CLUSTER_ARN, OUTBOX_SECRET_ARN and OUTBOX_DATABASE, or give --cluster-arn, --secret-arn and --database. For a direct connection, set OUTBOX_DATABASE_URL or give --database-url. For a local stack, paste the lines that "outbox local" prints',
+      'no database connection is configured. Set OUTBOX_CLUSTER_ARN, OUTBOX_SECRET_ARN and OUTBOX_DATABASE, or specify --cluster-arn, --secret-arn and --database. For a direct connection, set OUTBOX_DATABASE_URL or specify --database-url. For a local stack, paste the lines that "outbox local" prints',
     )
   const settings = {
     resourceArn: named(databaseSettings.resourceArn, flags.resourceArn, options),
@@ -173,7 +173,7 @@ function given(options: ConnectionOptions, terminal: Terminal): Readonly<Record<
 /** Rejects a URL passed to the wrong setting before another error can echo its password. */
 function refuseUrl(source: string, value: string | undefined): void {
   if (value?.includes('://') !== true) return
-  throw new ConfigurationError(source, `${source} is a URL. Give a URL as --database-url or ${urlVariable}`)
+  throw new ConfigurationError(source, `${source} is a URL. To connect with a URL, use --database-url or ${urlVariable}`)
 }
 
 /** Names a setting after the flag or variable that supplied it, so that an error points to the right one. */

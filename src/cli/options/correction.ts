@@ -21,12 +21,12 @@ export const correctionFlags = ['set', 'unset', 'payloadFile', 'unquote', 'wrap'
 /** Adds the flags that `outbox refused send` uses to correct a row. */
 export function addCorrectionOptions(command: Command): Command {
   return command
-    .addOption(new Option('--set <column=text...>', 'send: give a column this value').argParser(addAssignment))
-    .addOption(new Option('--unset <column...>', 'send: make a column null').argParser(addNull))
-    .option('--payload-file <file>', 'send: take the payload from this file')
+    .addOption(new Option('--set <column=text...>', 'send: set a column to this value').argParser(addAssignment))
+    .addOption(new Option('--unset <column...>', 'send: set a column to null').argParser(addNull))
+    .option('--payload-file <file>', 'send: read the payload from this file')
     .option('--unquote', 'send: decode a payload that was encoded as JSON twice')
-    .option('--wrap <field>', 'send: make the payload the only field of an object; other text than JSON becomes a string')
-    .option('--new-id', 'send: give the event a new id, because another event has its own')
+    .option('--wrap <field>', 'send: wrap the payload in an object under this field; non-JSON text becomes a string')
+    .option('--new-id', 'send: generate a new event ID, for when another event has the same ID')
 }
 
 /**
@@ -39,7 +39,10 @@ export function readCorrection({ set = [], unset = [], payloadFile, unquote, wra
   const assignments = [...set, ...unset, ...fromFile]
   const repeated = assignments.find(([column], index) => assignments.findIndex(([other]) => other === column) < index)
   if (repeated !== undefined) {
-    throw new ConfigurationError('--set', `${repeated[0]} is corrected twice. It must have one of --set, --unset, --payload-file`)
+    throw new ConfigurationError(
+      '--set',
+      `${repeated[0]} is corrected twice. Specify it only once, using --set, --unset or --payload-file`,
+    )
   }
   return { values: Object.fromEntries(assignments), unquote, wrap, newId }
 }
@@ -49,16 +52,17 @@ function readPayloadFile(file: string): string {
   try {
     payload = new TextDecoder('utf-8', { fatal: true }).decode(readFileSync(file))
   } catch (cause) {
-    const problem = `--payload-file "${file}" must be a readable file in UTF-8: ${(cause as Error).message}`
+    const problem = `--payload-file "${file}" must be a readable UTF-8 file: ${(cause as Error).message}`
     throw new ConfigurationError('--payload-file', problem, { cause })
   }
   if (!payload.includes('\0')) return payload
-  throw new ConfigurationError('--payload-file', `--payload-file "${file}" has a zero byte. It must be JSON in UTF-8`)
+  throw new ConfigurationError('--payload-file', `--payload-file "${file}" contains a null byte. It must be UTF-8 encoded JSON`)
 }
 
 function addAssignment(given: string, before: readonly Assignment[] = []): readonly Assignment[] {
   const [, column, value] = /^([^=]*)=(.*)$/s.exec(given) ?? []
-  if (column === undefined || value === undefined) throw new InvalidArgumentError('It must be like event_type=OrderPaid.')
+  if (column === undefined || value === undefined)
+    throw new InvalidArgumentError('It must be column=value, e.g. event_type=OrderPaid.')
   return [...before, [valueColumn(column), value]]
 }
 

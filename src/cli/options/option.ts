@@ -56,7 +56,7 @@ export function reasonOption(required: string): Option {
   return new Option('--reason <text>', `reason to record in the audit log; ${required}`).argParser((text) => {
     const trimmed = text.trim()
     if (trimmed === '' || Array.from(trimmed).length > 500)
-      throw new InvalidArgumentError('It must be 1 to 500 characters that are not all blank.')
+      throw new InvalidArgumentError('It must be 1 to 500 characters long and not blank.')
     return trimmed
   })
 }
@@ -68,10 +68,7 @@ export function reasonOption(required: string): Option {
  */
 export function readReason(reason: string | undefined): string {
   if (reason !== undefined) return reason
-  throw new ConfigurationError(
-    '--reason',
-    '--reason is not set. It must be 1 to 500 characters, and is recorded in the audit log',
-  )
+  throw new ConfigurationError('--reason', '--reason is not set. Specify a reason (1 to 500 characters) for the audit log')
 }
 
 /**
@@ -84,7 +81,7 @@ export function refuseRepeatedOptions(command: Command): void {
     let isGiven = false
     command.on(`option:${option.name()}`, () => {
       const flag = `--${option.name()}`
-      if (isGiven) throw new ConfigurationError(flag, `${flag} is given twice, but takes one value`)
+      if (isGiven) throw new ConfigurationError(flag, `${flag} was specified twice, but accepts only one value`)
       isGiven = true
     })
   }

@@ -12,14 +12,14 @@ const indented = (lines: readonly string[]): readonly string[] => lines.map((lin
 
 export function mappingLines({ table, fields }: Adoption): readonly string[] {
   const lines = fieldLines(fields.map((mapped) => [mapped.field, describeSource(table, mapped)]))
-  return [printable(`Each row of ${sourceOf(table)} becomes an event with these fields:`), ...indented(lines)]
+  return [printable(`Each row in ${sourceOf(table)} becomes an event with these fields:`), ...indented(lines)]
 }
 
 /** Only UUIDs are used unchanged as event IDs, and the column type doesn't always show whether a value is a UUID. */
 function describeSource(table: SourceTable, { field, kind, sql, columns, isExpression }: MappedField): string {
   const source = isExpression ? sql : columns.join()
   if (field !== 'id' || (!isExpression && table.columns.find(({ name }) => name === source)?.type === 'uuid')) return source
-  return kind === 'integer' ? `a UUID derived from ${source}` : `${source}, or a UUID derived from it if it is not one`
+  return kind === 'integer' ? `a UUID derived from ${source}` : `${source}, or a derived UUID if the value is not a UUID`
 }
 
 /** Explains the consequences of the options that were specified or omitted. */
@@ -37,8 +37,8 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
   const guarded = markConstraints.flatMap(({ kind, name, guard }) => {
     if (kind === 'check' || guard === undefined) return []
-    const effect = guard.entry.length > 0 ? 'would give it a new entry in' : 'could break'
-    return `A row is stored without the mark, and still looks pending, if the mark ${effect} ${describeConstraint({ kind, name })}.`
+    const effect = guard.entry.length > 0 ? 'would change its entry in' : 'could violate'
+    return `A row is stored unmarked and still looks pending if the mark ${effect} ${describeConstraint({ kind, name })}.`
   })
   const breakable = markConstraints.filter(({ isBreakable }) => isBreakable).map(describeConstraint)
   const isBackfilling = change.record.state === 'moving'
@@ -46,20 +46,20 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
     change.replacedOptions.length > 0 && `These earlier options no longer apply: ${change.replacedOptions.join(' ')}`,
     isMapped('ordering_key')
       ? 'Events are ordered by ordering_key. Transactions that write the same key wait for each other, and an INSERT can fail with a lock timeout or a deadlock.'
-      : `Events are not ordered. ${orderingFlag} orders them, but makes transactions that write the same key wait for each other, with lock timeouts.`,
-    where !== undefined && `Only rows that meet ${where.sql} are forwarded. Others are neither sent nor marked.`,
-    pending === undefined && 'No existing row is sent, because --pending is not given.',
-    pending !== undefined && isBackfilling && `Pending rows are sent in the order of ${pending.orderBy}.`,
+      : `Events are not ordered. ${orderingFlag} enables ordering, but transactions that write the same key then wait for each other and can hit lock timeouts.`,
+    where !== undefined && `Only rows that match ${where.sql} are forwarded. Others are neither sent nor marked.`,
+    pending === undefined && 'Existing rows are not sent because --pending was not specified.',
+    pending !== undefined && isBackfilling && `Pending rows are sent in order of ${pending.orderBy}.`,
     pending !== undefined &&
       !isBackfilling &&
-      'The pending rows were moved earlier, so no existing row is sent. To move them again, give --undo first.',
+      'The pending rows were already moved, so existing rows are not sent. To move them again, run with --undo first.',
     change.mayRepeatRows &&
-      'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',
-    mark.length === 0 && 'Rows are not marked, because --mark is not given. An old poller would send them again.',
+      'Rows that were sent earlier without --mark look pending. If their events have been cleaned up, they are sent again.',
+    mark.length === 0 && 'Rows are not marked because --mark was not specified. An old poller would send them again.',
     markFlaw !== undefined && `${markFlaw}.`,
     ...guarded,
-    breakable.length > 0 && `An INSERT fails if the mark breaks ${breakable.join(' or ')}. Mark another column instead.`,
-    suggestions.length > 0 && `Other columns might fit: ${suggestions.join(' ')}`,
+    breakable.length > 0 && `An INSERT fails if the mark violates ${breakable.join(' or ')}. Mark another column instead.`,
+    suggestions.length > 0 && `Other possible mappings: ${suggestions.join(' ')}`,
   ].flatMap((note) => (note === false ? [] : [printable(note)]))
 }
 
@@ -76,28 +76,29 @@ export function resultLines({ table }: Adoption, { change, totals }: AdoptResult
           `Moved ${countOf(totals.sent, 'pending row')}.`,
           totals.refused > 0 && `Refused ${countOf(totals.refused, 'row')}. To see why, run: outbox refused`,
           totals.unmarked > 0 &&
-            `Could not mark ${countOf(totals.unmarked, 'row')}. Such a row is moved, but still looks pending.`,
-          totals.duplicate > 0 && `Skipped ${countOf(totals.duplicate, 'row')} that the outbox has already.`,
+            `Could not mark ${countOf(totals.unmarked, 'row')}. Unmarked rows were moved but still look pending.`,
+          totals.duplicate > 0 && `Skipped ${countOf(totals.duplicate, 'row')} already in the outbox.`,
           totals.gone > 0 &&
-            `Skipped ${countOf(totals.gone, 'row')} that somebody else sent or deleted meanwhile. Is the old poller still running?`,
+            `Skipped ${countOf(totals.gone, 'row')} that another process sent or deleted during the backfill. Is the old poller still running?`,
         ]
-  const state = change.installs || totals !== undefined ? 'are now forwarded' : 'are forwarded already, and nothing was changed'
-  return [...lines.filter((line) => line !== false), printable(`New rows of ${sourceOf(table)} ${state}.`)]
+  const state = change.installs || totals !== undefined ? 'are now forwarded' : 'are already forwarded, so nothing was changed'
+  return [...lines.filter((line) => line !== false), printable(`New rows in ${sourceOf(table)} ${state}.`)]
 }
 
 export function dryRunLines(report: DryRun): readonly string[] {
   const { pending, checked, isSample, excluded, sent, scheduled, withoutKey, skipped, problems, unknownDestinations, example } =
     report
-  const rows = isSample ? `${countOf(checked, 'existing row')}, as if new` : countOf(checked, 'pending row')
+  const rows = isSample ? `${countOf(checked, 'existing row')}, treated as new` : countOf(checked, 'pending row')
   const counts = [
-    excluded > 0 && `--where leaves out ${countOf(excluded, 'other row')}.`,
+    excluded > 0 && `--where excludes ${countOf(excluded, 'other row')}.`,
     checked > 0 &&
       (sent === null
-        ? 'An expression fails too often to count the rows that would be sent.'
+        ? 'The rows to send could not be counted because an expression fails on too many rows.'
         : `${countOf(sent, 'row')} would be sent.`),
-    scheduled > 0 && `${countOf(scheduled, 'row')} would be scheduled, because available_at is in the future.`,
-    withoutKey > 0 && `${countOf(withoutKey, 'scheduled row')} would be sent without the ordering key, so in any order.`,
-    skipped > 0 && `${countOf(skipped, 'row')} would be skipped, because a stored event or an earlier row is the same.`,
+    scheduled > 0 && `${countOf(scheduled, 'row')} would be scheduled because available_at is in the future.`,
+    withoutKey > 0 &&
+      `${countOf(withoutKey, 'scheduled row')} would be sent without an ordering key, so order is not guaranteed.`,
+    skipped > 0 && `${countOf(skipped, 'row')} would be skipped for duplicating a stored event or an earlier row.`,
   ]
   const problemLines = problems.map(({ reason, rows: count, exampleId }) => {
     const which = count === null ? 'some rows' : countOf(count, 'row')
@@ -105,7 +106,7 @@ export function dryRunLines(report: DryRun): readonly string[] {
   })
   return [
     ...(example === null ? [] : ['An example event:', ...indented(fieldLines(Object.entries(example))), '']),
-    `${pending === 0 ? 'No row is pending. ' : ''}Checked ${rows}.`,
+    `${pending === 0 ? 'No rows are pending. ' : ''}Checked ${rows}.`,
     ...counts.filter((line) => line !== false),
     problems.length === 0 ? 'None would be refused.' : 'These would be refused:',
     ...indented(problemLines),

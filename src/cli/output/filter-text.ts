@@ -9,9 +9,9 @@ export function describeFilter(filter: EventFilter, status: string | undefined =
     'events',
     destination === undefined ? undefined : describeDestination(destination),
     eventType && `of type ${eventType}`,
-    filter.eventVersion === undefined ? undefined : `of version ${filter.eventVersion}`,
-    aggregateId && `of aggregate ${aggregateId}`,
-    orderingKey && `of ordering key ${orderingKey}`,
+    filter.eventVersion === undefined ? undefined : `with version ${filter.eventVersion}`,
+    aggregateId && `for aggregate ${aggregateId}`,
+    orderingKey && `with ordering key ${orderingKey}`,
     errorCode && `with error ${errorCode}`,
     ids && `with ${ids.length === 1 ? `id ${ids[0]}` : `one of ${ids.length} ids`}`,
     describePeriod(filter),
@@ -29,15 +29,15 @@ function describePeriod({ fromMs, untilMs, writtenFromMs, writtenUntilMs }: Even
 /** Shows how the time flags were interpreted, if any were specified. */
 export function periodHints(filter: EventFilter): string[] {
   const period = describePeriod(filter)
-  return period === '' ? [] : [`this covers the events ${period}`]
+  return period === '' ? [] : [`this covers events ${period}`]
 }
 
 /** Warns if --written-until is in the future, which often means that a local time was interpreted as UTC. */
 export function futureHints({ writtenUntilMs = 0 }: EventFilter, nowMs: number): string[] {
   if (writtenUntilMs <= nowMs) return []
   return [
-    `--written-until is ${new Date(writtenUntilMs).toISOString()}, which is in the future, so the events that services write ` +
-      'now match too. A time without a zone is in UTC',
+    `--written-until is ${new Date(writtenUntilMs).toISOString()}, which is in the future, so newly written events ` +
+      'also match. Times without a time zone are interpreted as UTC',
   ]
 }
 

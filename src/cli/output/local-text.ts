@@ -24,7 +24,7 @@ export function readyText(
     '',
     ...resources.map(([name, where]) => `  ${name.padEnd(width)}  ${where}`),
     '',
-    'Paste into another shell, for any AWS SDK and for outbox status, list, show:',
+    'Paste into another shell to connect an AWS SDK or commands such as outbox status:',
     '',
     // A URL would take precedence, and commands meant for this stack would reach another database.
     'unset OUTBOX_DATABASE_URL',

@@ -32,7 +32,7 @@ export function refusedDetailLines(row: RefusedRow, { values, payloadBytes, hasS
     ['reason', row.reason],
     ...given.map(([column, value]) => [column, JSON.stringify(value)] as const),
     ['payload', payloadBytes === null ? 'null' : countOf(payloadBytes, 'byte')],
-    ...(hasSourceRow ? [['source row', 'kept, because the mapping failed: --source-row prints it'] as const] : []),
+    ...(hasSourceRow ? [['source row', 'saved because the mapping failed. To view it, use --source-row'] as const] : []),
   ])
 }
 

@@ -31,6 +31,6 @@ export function requireBound(action: ActionName, filter: ActionFilter): void {
     action === 'replay' ? (['untilMs', 'replayId'] as const) : boundedActions.includes(action) ? (['untilMs'] as const) : []
   for (const part of needed) {
     if (filter[part] !== undefined) continue
-    throw new ConfigurationError(`filter.${part}`, `filter.${part} is missing. It must be the one that the preview returned`)
+    throw new ConfigurationError(`filter.${part}`, `filter.${part} is missing. Use the value that the preview returned`)
   }
 }

@@ -47,7 +47,7 @@ async function refuseMisleadingPadding(
   checkSelector(padding.trimmed, names)
   const { events } = await previewErasure(executor, schema, padding.trimmed)
   if (events === 0) return
-  const readings = `It matches no event as it is, but ${events} when it is trimmed, so trim it`
+  const readings = `No events match this exact value, but the trimmed value matches ${events}. Trim it and try again`
   throw new ConfigurationError(padding.field, `${padding.problem}. ${readings}`)
 }
 

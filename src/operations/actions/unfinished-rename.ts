@@ -21,7 +21,7 @@ export async function refuseDuringRename(
     const advice =
       action === 'pause'
         ? `Pause "${to}" instead`
-        : 'A resume would deliver events out of order. Unless the migration is still running, run it again'
+        : 'Resuming would deliver events out of order. Unless the migration is still running, run it again'
     const problem = `--destination is "${destination}", but the rename of "${from}" to "${to}" is unfinished`
     throw new ConfigurationError('--destination', `${problem}. ${advice}`)
   }

@@ -49,7 +49,7 @@ export async function previewChange(context: AdoptionContext, adoption: Adoption
     const problem = `${sourceOf(adoption.table)} was adopted as ${earlier}, and its rows are still forwarded`
     throw new ConfigurationError(
       '--table',
-      `${problem}. To follow the rename, ${adviseOnRename(undoCommandLine(engine, schema, renamed.definition.table))}`,
+      `${problem}. To use the new name, ${adviseOnRename(undoCommandLine(engine, schema, renamed.definition.table))}`,
     )
   }
   return decideChange(engine, adoption, recordOf(records, adoption.table), installed)
@@ -71,8 +71,8 @@ function adoptionOfTriggers(
   const record = records.find(({ definition }) => hasTriggersOf(table, definition.table))
   const original = record?.definition.table
   if (original === undefined || sourceOf(original) === sourceOf(table) || !hasTriggersOf(original, original)) return record
-  const problem = `${sourceOf(table)} has a copy of the trigger of ${sourceOf(original)}`
-  throw new ConfigurationError('--table', `${problem}. To remove it, repeat outbox adopt for ${sourceOf(original)}`)
+  const problem = `${sourceOf(table)} has a copy of the trigger on ${sourceOf(original)}`
+  throw new ConfigurationError('--table', `${problem}. To remove it, rerun outbox adopt for ${sourceOf(original)}`)
 }
 
 export async function requirePrivileges({ engine, database, schema }: AdoptionContext, table: TableName): Promise<void> {
@@ -149,7 +149,8 @@ async function defineApart(context: AdoptionContext, statements: readonly string
     if (statements.length > 0) await inTransaction(context, [], (run) => runAll(run, statements))
   } catch (error) {
     if (!(error instanceof SqlError) || error.errorNumber !== UNTRUSTED_CREATOR) throw error
-    const rule = 'while the binary log is on, a trigger requires log_bin_trust_function_creators = 1, or the SUPER privilege'
+    const rule =
+      'with binary logging enabled, creating a trigger requires log_bin_trust_function_creators = 1 or the SUPER privilege'
     throw new OutboxError('MissingPrivilege', rule, { cause: error })
   }
 }
@@ -219,7 +220,7 @@ export async function undoAdoption(context: AdoptionContext, { record, locks, st
       if (current?.revision !== record.revision || current.state === 'moving') {
         throw new OutboxError(
           'AdoptionChanged',
-          `another outbox adopt has just changed ${sourceOf(table)}. Run this command again`,
+          `another outbox adopt command just changed ${sourceOf(table)}. Run this command again`,
         )
       }
       await run(clearListStatement(engine, schema, table))

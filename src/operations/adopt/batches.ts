@@ -18,7 +18,7 @@ export function nextSize(size: number, durationMs: number): number {
 /** A batch ran into a service's lock and is rolled back to avoid a deadlock. */
 class GaveWay extends Error {
   constructor(readonly nextSize: number) {
-    super('a batch gave way to an open transaction')
+    super('a batch was rolled back because an open transaction holds a lock')
   }
 }
 
@@ -56,6 +56,6 @@ export function isStillBackfilling({ record }: LockedAdoption, own: AdoptionReco
   const source = sourceOf(own.definition.table)
   throw new OutboxError(
     'AdoptionChanged',
-    `another outbox adopt has changed or undone the adoption of ${source}, so this one stops`,
+    `another outbox adopt command changed or undid the adoption of ${source}, so this command stopped`,
   )
 }

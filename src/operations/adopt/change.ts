@@ -42,7 +42,7 @@ export function decideChange(
     const options = `--pending ${JSON.stringify(before?.pending?.condition)}, and the same order, id and --where`
     throw new ConfigurationError(
       '--pending',
-      `the backfill of ${sourceOf(table)} is unfinished. Finish it with ${options}, or give --undo`,
+      `the backfill of ${sourceOf(table)} is unfinished. Finish it with ${options}, or specify --undo`,
     )
   }
 
@@ -114,12 +114,12 @@ function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefi
   const isAccepted = (name: string): boolean => isInstalled && (earlier.definition.constraints?.includes(name) ?? true)
   const broken = adoption.markConstraints.find(({ isBreakable, name }) => isBreakable && !isAccepted(name))
   if (broken === undefined) return
-  const problem = `--mark could break ${describeConstraint(broken)} of ${sourceOf(adoption.table)}`
+  const problem = `--mark could violate ${describeConstraint(broken)} of ${sourceOf(adoption.table)}`
   const advice =
     broken.kind === 'foreign key'
-      ? 'Give a value that the other table has and let this user read that table'
+      ? 'Specify a value that exists in the referenced table and grant this user read access to that table'
       : 'Mark a column that is not part of it'
-  throw new ConfigurationError('--mark', `${problem}, which would fail the service's INSERT. ${advice}, or omit --mark`)
+  throw new ConfigurationError('--mark', `${problem}, which would cause the service's INSERT to fail. ${advice}, or omit --mark`)
 }
 
 /** Returns the triggers of this adoption that its record no longer needs. */

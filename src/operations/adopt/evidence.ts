@@ -65,8 +65,8 @@ export async function weighEvidence(
     fields.push(...(isMapped ? [mapped] : fallback))
     if (finding === undefined && isMapped) continue
     const outcome = isMapped ? (finding?.loses === true && !requiredFields.includes(field) ? kept : '') : notMapped(fallback)
-    const problem = finding?.problem ?? 'has the name of a field, but a repeated command keeps the recorded mapping'
-    warnings.push(`The column ${column.name} ${problem}.${outcome} ${advise(field, column, finding?.instead, fallback)}`)
+    const problem = finding?.problem ?? 'matches a field name, but rerunning the command keeps the saved mapping'
+    warnings.push(`Column ${column.name} ${problem}.${outcome} ${advise(field, column, finding?.instead, fallback)}`)
   }
   return { fields, warnings }
 }
@@ -100,7 +100,7 @@ function wasMapped(
   return recorded === fallback[0]?.sql ? false : undefined
 }
 
-const kept = ' It stays mapped, because an earlier command mapped it.'
+const kept = ' It stays mapped because an earlier command mapped it.'
 
 const notMapped = ([key]: readonly MappedField[]): string =>
   key === undefined ? ' It is not mapped.' : ` The id comes from ${key.columns.join(' and ')} instead.`
@@ -111,10 +111,10 @@ function advise(field: EventField, column: SourceColumn, instead: string | undef
   const other = key === undefined ? 'NULL' : key.isExpression ? key.sql : key.columns.join()
   const choices = [
     ...(instead === undefined ? [] : [`${flag(instead)} to convert it`]),
-    `${flag(column.name)} to use it as it is`,
-    requiredFields.includes(field) ? `--map ${field}=<expression>` : `${flag(other)} to do without it`,
+    `${flag(column.name)} to use it unchanged`,
+    requiredFields.includes(field) ? `--map ${field}=<expression>` : `${flag(other)} to ignore it`,
   ]
-  return `Give ${choices.slice(0, -1).join(', ')}, or ${choices.at(-1)}.`
+  return `Specify ${choices.slice(0, -1).join(', ')}, or ${choices.at(-1)}.`
 }
 
 /** Prefer double quotes for readability because SQL often contains single quotes. */
@@ -124,7 +124,7 @@ const quoteForShell = (value: string): string => (/^[\w '(),:=+/-]+$/.test(value
 function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
   if (odd === 0 || 2 * odd < rows) return []
   return [
-    `The payload is empty in ${odd} of ${countOf(rows, 'row')} checked. Only an INSERT is forwarded. If the service inserts a ` +
+    `The payload is empty in ${odd} of ${countOf(rows, 'row')} checked. Only inserts are forwarded. If the service inserts a ` +
       'placeholder and fills it in with an UPDATE, consumers get the placeholder, so do not adopt this table.',
   ]
 }

@@ -61,7 +61,7 @@ export const fieldRules: readonly FieldRule[] = [
     finds: ({ column, uniqueWith, sample }) =>
       (column.isNullable || !isUnique({ uniqueWith })) &&
       sample.distinct < sample.rows &&
-      `is empty or repeats in ${some(sample.rows - sample.distinct, sample)}, and consumers skip an event whose id they know`,
+      `is empty or duplicated in ${some(sample.rows - sample.distinct, sample)}, and consumers skip events with duplicate IDs`,
   },
   {
     fields: ['id'],
@@ -70,7 +70,7 @@ export const fieldRules: readonly FieldRule[] = [
       !isUniqueId(evidence) &&
       evidence.hasOtherKey &&
       evidence.uniqueWith.length > 0 &&
-      `is unique only together with ${partnersOf(evidence)}, and consumers skip an event whose id they know`,
+      `is unique only in combination with ${partnersOf(evidence)}, and consumers skip events with duplicate IDs`,
   },
   {
     fields: ['id'],
@@ -80,21 +80,23 @@ export const fieldRules: readonly FieldRule[] = [
       evidence.hasOtherKey &&
       evidence.column.isNullable &&
       evidence.sample.rows === 0 &&
-      'may be empty and has no unique index, and consumers skip an event whose id they know',
+      'may be empty and has no unique index, and consumers skip events with duplicate IDs',
   },
   {
     fields: ['idempotency_key'],
     loses: true,
     finds: (evidence) =>
       !isUnique(evidence) &&
-      `${evidence.uniqueWith.length > 0 ? `is unique only together with ${partnersOf(evidence)}` : 'has no unique index'}, ` +
-        'and a row that repeats a key would not be sent',
+      `${evidence.uniqueWith.length > 0 ? `is unique only in combination with ${partnersOf(evidence)}` : 'has no unique index'}, ` +
+        'and rows with a duplicate key would not be sent',
   },
   {
     fields: textFields,
     loses: true,
     finds: ({ column, sample }) =>
-      column.kind === 'binary' && sample.filled === 0 && 'holds bytes that may not be UTF-8, and such a row would be refused',
+      column.kind === 'binary' &&
+      sample.filled === 0 &&
+      'contains binary data, and rows that are not valid UTF-8 would be refused',
     instead: ({ engine, sql }) => engine.fromBinaryUuid(sql),
   },
   {
@@ -102,19 +104,19 @@ export const fieldRules: readonly FieldRule[] = [
     loses: true,
     finds: ({ column }) =>
       (column.kind === 'integer' || isTime(column) || /hstore$|\[]$/.test(column.type)) &&
-      `has the type ${column.type}, and a row would be refused unless it has a JSON object`,
+      `has type ${column.type}, and a row would be refused unless the value is a JSON object`,
   },
   {
     fields: ['available_at'],
     loses: true,
     finds: ({ column }) =>
       /^'?(?:infinity|9999-|0000-)/.test(column.defaultSql ?? '') &&
-      `has the default ${column.defaultSql}, with which a row would never be sent`,
+      `has the default ${column.defaultSql}, so rows that use the default would never be sent`,
   },
   {
     fields: ['payload'],
     finds: ({ sample }) =>
-      sample.reason === PAYLOAD_NOT_JSON && `is not JSON in ${some(sample.refused, sample)}, and such a row is refused`,
+      sample.reason === PAYLOAD_NOT_JSON && `is not JSON in ${some(sample.refused, sample)}, and such rows are refused`,
     instead: ({ engine, sql }) => engine.toBytes(sql),
   },
   {
@@ -124,52 +126,53 @@ export const fieldRules: readonly FieldRule[] = [
       sample.refused > 0 &&
       sample.refused >= sample.filled &&
       sample.filled > 0 &&
-      `has no value that fits (${sample.reason}), and such a row is refused`,
+      `has no valid values (${sample.reason}), and such rows are refused`,
   },
   {
     fields: allButId,
     finds: ({ sample }) =>
-      sample.refused > 0 && `does not fit in ${some(sample.refused, sample)} (${sample.reason}), and such a row is refused`,
+      sample.refused > 0 && `is invalid in ${some(sample.refused, sample)} (${sample.reason}), and such rows are refused`,
   },
   {
     fields: ['id'],
     finds: (evidence) =>
-      !isUniqueId(evidence) && evidence.hasOtherKey && 'has no unique index, and consumers skip an event whose id they know',
+      !isUniqueId(evidence) && evidence.hasOtherKey && 'has no unique index, and consumers skip events with duplicate IDs',
   },
   {
     fields: ['event_type', 'payload'],
     finds: ({ column }) =>
-      (column.kind === 'integer' || isTime(column)) && `has the type ${column.type}, so consumers get only that value`,
+      (column.kind === 'integer' || isTime(column)) && `has type ${column.type}, so consumers get only that value`,
   },
   {
     fields: ['payload'],
-    finds: ({ column }) => column.kind === 'binary' && 'holds bytes, so consumers get {"base64":"…"}, even if the bytes are JSON',
+    finds: ({ column }) =>
+      column.kind === 'binary' && 'contains binary data, so consumers get {"base64":"…"}, even if the bytes are JSON',
     instead: ({ engine, sql }) => engine.asText('event_type', 'binary', sql),
   },
   {
     fields: ['event_version'],
     finds: (evidence) =>
       evidence.uniqueWith.some((others) => others.length > 0) &&
-      `is unique together with ${partnersOf(evidence)}, so it seems to count events. The field is the version of the payload's shape`,
+      `is unique in combination with ${partnersOf(evidence)}, so it looks like a sequence number. This field is meant for the payload's schema version`,
   },
   {
     fields: ['event_version'],
     finds: ({ column, sample }) =>
       column.kind !== 'integer' &&
       sample.filled === 0 &&
-      `has the type ${column.type}, and a row is refused unless it has an integer`,
+      `has type ${column.type}, and a row is refused unless the value is an integer`,
   },
   {
     fields: ['destination'],
     finds: ({ sample }) =>
       sample.odd > 0 &&
-      `names no configured destination in ${some(sample.odd, sample)}, and such an event waits instead of following the routes`,
+      `does not match a configured destination in ${some(sample.odd, sample)}, and such events wait instead of following the routes`,
   },
   {
     fields: ['destination'],
     finds: ({ sample }) =>
       sample.filled === 0 &&
-      'has no values yet. It overrides the routes, and an event waits unless it names a configured destination',
+      'has no values yet. It overrides the routes, and an event waits unless its value is a configured destination',
   },
   {
     fields: ['available_at', 'created_at'],
@@ -177,18 +180,18 @@ export const fieldRules: readonly FieldRule[] = [
       column.kind === 'time' &&
       !UTC.test(timeZone) &&
       !/utc/i.test(column.defaultSql ?? '') &&
-      `has no time zone, so it is taken as UTC, but the database's zone is ${timeZone}. A local time would be hours off`,
+      `has no time zone, so it is interpreted as UTC, but the database time zone is ${timeZone}. Local times would be off by hours`,
     instead: ({ engine, sql, timeZone }) => engine.fromLocalTime(sql, timeZone),
   },
   {
     fields: ['available_at'],
     finds: ({ sample }) =>
       sample.odd > 0 &&
-      `is in the future in ${some(sample.odd, sample)}. Such an event is scheduled, and is sent without its ordering key`,
+      `is in the future in ${some(sample.odd, sample)}. Such events are scheduled and sent without their ordering key`,
   },
   {
     fields: ['created_at'],
     finds: ({ sample }) =>
-      sample.odd > 0 && `is in the future in ${some(sample.odd, sample)}, so it may be a local time that is taken as UTC`,
+      sample.odd > 0 && `is in the future in ${some(sample.odd, sample)}, so it may be a local time that is interpreted as UTC`,
   },
 ]

@@ -64,9 +64,10 @@ export function parseMap(entries: readonly string[]): ReadonlyMap<EventField, st
     if (field === undefined) {
       const near = nearest(name, eventFields)
       const advice = near === undefined ? `It must be one of ${eventFields.join(', ')}` : `Did you mean ${near}?`
-      throw new ConfigurationError('--map', `--map names the field "${name}", which events do not have. ${advice}`)
+      throw new ConfigurationError('--map', `--map specifies an unknown event field "${name}". ${advice}`)
     }
-    if (given.has(field)) throw new ConfigurationError('--map', `--map gives ${field} twice, but each field takes one value`)
+    if (given.has(field))
+      throw new ConfigurationError('--map', `--map specifies ${field} twice, but each field accepts only one value`)
     given.set(field, value)
   }
   return given
@@ -103,10 +104,10 @@ export function mapFields(
     if (value?.toUpperCase() === 'NULL') return []
     const column = findColumn(table.columns, value ?? field)
     if (column !== undefined && value === undefined && field === 'ordering_key') {
-      const choices = `give --map ordering_key=${column.name} to keep the order of each key, or --map ordering_key=NULL`
+      const choices = `specify --map ordering_key=${column.name} to preserve order per key, or --map ordering_key=NULL`
       throw new ConfigurationError(
         '--map',
-        `ordering makes writers of one key wait for each other, so it is your choice: ${choices}`,
+        `ordering makes transactions with the same key wait for each other, so you must choose explicitly: ${choices}`,
       )
     }
     if (column !== undefined) return [fromColumn(engine, field, column)]
@@ -124,7 +125,7 @@ export function mapFields(
   const constant = flags.includes('event_type=<column>') ? `. A constant needs SQL quotes: --map "event_type='Name'"` : ''
   throw new ConfigurationError(
     '--map',
-    `nothing gives ${missing.join(' and ')} in ${sourceOf(table)}: add ${flags}. ${listColumns(table)}${constant}`,
+    `no column is mapped to ${missing.join(' and ')} in ${sourceOf(table)}: add ${flags}. ${listColumns(table)}${constant}`,
   )
 }
 
@@ -134,15 +135,15 @@ function refuseLargeObject(table: SourceTable, fields: readonly MappedField[]): 
   const column = table.columns.find(({ name }) => name === payload?.columns[0])
   if (payload === undefined || column === undefined || !['oid', 'lo'].includes(column.type)) return
   const content = `lo_get(${/^[a-z_]+$/.test(column.name) ? column.name : payload.sql.replaceAll('"', '\\"')})`
-  const advice = `Give --map "payload=convert_from(${content}, 'UTF8')" for text, or --map "payload=${content}" for bytes`
-  throw new ConfigurationError('--map', `the column ${column.name} holds only the number of a large object. ${advice}`)
+  const advice = `Specify --map "payload=convert_from(${content}, 'UTF8')" for text, or --map "payload=${content}" for bytes`
+  throw new ConfigurationError('--map', `the column ${column.name} only contains the OID of a large object. ${advice}`)
 }
 
 function refuseVirtualColumn(table: SourceTable, fields: readonly MappedField[]): void {
   for (const { field, columns } of fields) {
     const column = table.columns.find(({ name, virtualSql }) => virtualSql !== undefined && columns.includes(name))
     if (column === undefined) continue
-    const advice = `In --map ${field}, give its expression instead: ${column.virtualSql}`
+    const advice = `In --map ${field}, use its expression instead: ${column.virtualSql}`
     throw new ConfigurationError('--map', `the column ${column.name} is virtual, so a trigger cannot read it. ${advice}`)
   }
 }
@@ -158,15 +159,18 @@ export function parseMark(
   }
   return splitSql(engine.name, '--mark', mark, ',').map((assignment) => {
     const [, name, sql] = /^("[^"]+"|`[^`]+`|[^=\s]+)\s*=\s*(\S.*)$/s.exec(assignment) ?? []
-    if (name === undefined || sql === undefined) return refuse(`has ${JSON.stringify(assignment)}. It must be column = value`)
+    if (name === undefined || sql === undefined)
+      return refuse(`contains ${JSON.stringify(assignment)}. It must be column = value`)
     const target = findColumn(table.columns, name)
     if (target === undefined) throw unknownColumn(table, '--mark', name)
-    if (/^default$/i.test(sql)) refuse(`sets ${target.name} to DEFAULT, which a trigger cannot read. Give the value itself`)
+    if (/^default$/i.test(sql))
+      refuse(`sets ${target.name} to DEFAULT, which a trigger cannot read. Specify the value explicitly`)
     if (target.isPartitionKey && engine.name === 'postgres')
-      refuse(`sets ${target.name}, which chooses the partition. A trigger cannot change it, so omit --mark`)
+      refuse(`sets ${target.name}, which is a partition key. A trigger cannot change it, so omit --mark`)
     if (table.key.includes(target.name)) refuse(`sets ${target.name}, which is part of the table's key`)
     const reader = fields.find(({ columns }) => columns.includes(target.name))
-    if (reader !== undefined) refuse(`sets ${target.name}, from which ${reader.field} is mapped. The event would get the mark`)
+    if (reader !== undefined)
+      refuse(`sets ${target.name}, which is mapped to ${reader.field}. The event would contain the marked value`)
     return { target, sql, columns: columnsIn(engine.name, table.columns, sql), isExpression: true }
   })
 }

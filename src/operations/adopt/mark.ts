@@ -89,7 +89,7 @@ export async function planMark(
 async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAssignment[]): Promise<string | undefined> {
   const partitionKey = marking.table.columns.find(({ name, isPartitionKey }) => isPartitionKey && marking.changed.has(name))
   if (partitionKey !== undefined) {
-    const problem = `--mark changes ${partitionKey.name}, which chooses the partition, so an INSERT fails if none takes the new value`
+    const problem = `--mark changes ${partitionKey.name}, which is a partition key, so an INSERT fails if no partition accepts the new value`
     return `${problem}. Mark another column, or omit --mark`
   }
   for (const { sql } of mark.filter((assignment) => !LITERAL.test(assignment.sql))) {
@@ -101,7 +101,7 @@ async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAs
   for (const assignment of mark) {
     if (!(await readsColumn(marking, run, assignment, serial))) continue
     const source = `the AUTO_INCREMENT column ${serial.name}`
-    return `--mark sets ${assignment.target.name} from ${source}, which is still 0 when MySQL marks a new row. Give a constant or another column instead`
+    return `--mark sets ${assignment.target.name} from ${source}, which is still 0 when MySQL marks a new row. Use a constant or another column instead`
   }
   return undefined
 }
@@ -121,7 +121,7 @@ async function protect(
     const constants = constantsOf(marking, mark, proof)
     const isLiteral = constants?.every(({ sql }) => LITERAL.test(sql)) === true
     if (constraint.kind === 'check' && isLiteral && !(await holdsFor(marking, run, proof, constants))) {
-      throw new ConfigurationError('--mark', `--mark breaks ${describeConstraint(constraint)}, so no row could be marked`)
+      throw new ConfigurationError('--mark', `--mark violates ${describeConstraint(constraint)}, so no row could be marked`)
     }
     if (constraint.parts.length > 0 && constants !== undefined) {
       if (!(await holdsFor(marking, run, proof, constants))) continue

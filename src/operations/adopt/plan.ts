@@ -67,7 +67,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   await requireVersion(context.database, context.schema, 'outbox adopt')
   const table = await findTable(context, request.table)
   if (table === undefined) {
-    const advice = "Check its case, give it as schema.name, and check this user's privileges on it"
+    const advice = "Check the capitalization, specify it as schema.name, and check this user's privileges on it"
     throw new ConfigurationError('--table', `--table: there is no table ${JSON.stringify(request.table)}. ${advice}`)
   }
   const obstacle = table.schema === schema && ownTables.includes(table.name) ? 'belongs to the outbox itself' : table.obstacle
@@ -124,10 +124,10 @@ function refuseDependentDefaults({ defaults = {}, columns }: SourceTable, flag: 
   )
   if (spoiled.length === 0) return
   const cause = 'MySQL miscomputes a default that reads another column if the table has a BEFORE INSERT trigger'
-  const advice = 'Let the service write that column itself and drop its default, or adopt with neither --where nor --mark'
+  const advice = 'Have the service set that column explicitly and drop its default, or adopt without --where and --mark'
   throw new ConfigurationError(
     flag,
-    `${flag} would give new rows wrong values in ${spoiled.join(' and ')}, because ${cause}. ${advice}`,
+    `${flag} would give new rows wrong values in ${spoiled.join(' and ')} because ${cause}. ${advice}`,
   )
 }
 
@@ -146,7 +146,7 @@ async function withKind(context: AdoptionContext, table: SourceTable, mapped: Ma
   if (field.endsWith('_at') && !['instant', 'time', 'text'].includes(kind)) {
     throw new ConfigurationError(
       '--map',
-      `${field} comes from ${sql}, which is not a time. Give ${flag}=<expression>, or ${flag}=NULL`,
+      `${field} comes from ${sql}, which is not a timestamp. Specify ${flag}=<expression>, or ${flag}=NULL`,
     )
   }
   return { ...mapped, kind }
@@ -159,16 +159,13 @@ function planPending(
 ): PendingRows | undefined {
   if (condition === undefined) {
     if (orderBy === undefined) return undefined
-    throw new ConfigurationError('--order-by', '--order-by gives the order of the pending rows, so it requires --pending')
+    throw new ConfigurationError('--order-by', '--order-by sorts the pending rows, so it requires --pending')
   }
   splitSql(engine.name, '--pending', condition)
   const idColumns = fields.find(({ field }) => field === 'id')?.columns ?? []
   if (idColumns.length === 0) {
     const flag = `--map id=${suggestColumn(table, 'id') ?? '<column>'}`
-    throw new ConfigurationError(
-      '--pending',
-      `--pending requires an id that tells the rows of ${sourceOf(table)} apart: add ${flag}`,
-    )
+    throw new ConfigurationError('--pending', `--pending requires a unique id for each row in ${sourceOf(table)}: add ${flag}`)
   }
   const key = (table.key.length > 0 ? table.key : idColumns).flatMap((name) => findColumn(table.columns, name) ?? [])
   if (orderBy === undefined) return { condition, key, orderBy: findOrder(engine.quoteName, table, fields, key) }
@@ -194,7 +191,7 @@ function findOrder(
   if (createdAt !== undefined) return `(${createdAt.sql})`
   if (!fields.some(({ field }) => field === 'ordering_key')) return byColumns(key)
   const time = suggestColumn(table, 'created_at') ?? table.columns.find(({ kind }) => kind === 'instant' || kind === 'time')?.name
-  const problem = `the key of ${sourceOf(table)} does not tell the order of its pending rows`
+  const problem = `the key of ${sourceOf(table)} does not indicate the order of its pending rows`
   throw new ConfigurationError('--order-by', `${problem}: add --order-by ${time ?? '<column>'}`)
 }
 
@@ -239,5 +236,5 @@ async function countPending(context: AdoptionContext, adoption: Adoption, pendin
   const [total, distinct] = [integer(row, 'total'), integer(row, 'ids')]
   if (distinct === total) return total
   const found = `${countOf(total, 'pending row')} but only ${countOf(distinct, 'distinct id')}`
-  throw new ConfigurationError('--map', `${sourceOf(table)} has ${found}. --map id must give each row an id of its own`)
+  throw new ConfigurationError('--map', `${sourceOf(table)} has ${found}. --map id must be unique for each row`)
 }

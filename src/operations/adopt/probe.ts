@@ -33,7 +33,7 @@ export async function probe<Result>(
     const quoted = context.engine.quoteName(column.name)
     throw new ConfigurationError(
       flag,
-      `${flag} must have the column in quotes, as ${quoted}. Check that your shell passes them on`,
+      `${flag} must quote the column name as ${quoted}. Check that your shell preserves the quotes`,
     )
   }
 }
@@ -62,7 +62,7 @@ async function isValidOnRow({ engine, table }: Source, run: RunSql, sql: string,
 /** Returns the reason a trigger can't evaluate an expression, if any. Callers prefix it with the option name. */
 export async function findRowFlaw(source: Source, run: RunSql, sql: string): Promise<string | undefined> {
   if (await isValidOnRow(source, run, sql)) return undefined
-  return `has ${JSON.stringify(sql)}, which a trigger cannot compute. Name each column without its schema, and use no system column`
+  return `contains ${JSON.stringify(sql)}, which a trigger cannot evaluate. Do not use schema-qualified column names or system columns`
 }
 
 /** Tests the expression without the column because a matching name in a subquery could belong to another table. */

@@ -24,13 +24,13 @@ export function splitSql(engine: EngineName, flag: string, sql: string, separato
   let depth = 0
   for (const token of tokensOf(engine, sql)) {
     if ([';', '--', '/*', engine === 'mysql' ? '#' : '$'].includes(token)) refuse(`must not contain ${token} outside of quotes`)
-    if (["'", '"', '`'].includes(token)) refuse(`lacks a closing ${token}`)
+    if (["'", '"', '`'].includes(token)) refuse(`is missing a closing ${token}`)
     if (token === '(' || token === '[') depth++
-    if ((token === ')' || token === ']') && --depth < 0) refuse(`has a ${token} too many`)
+    if ((token === ')' || token === ']') && --depth < 0) refuse(`has an unmatched ${token}`)
     if (token === separator && depth === 0) parts.push('')
     else parts.push(`${parts.pop()}${token}`)
   }
-  if (depth > 0) refuse('lacks a closing bracket')
+  if (depth > 0) refuse('is missing a closing bracket')
   if (sql.includes('$outbox$')) refuse('must not contain $outbox$')
   if (parts.some((part) => part.trim() === '')) refuse('is incomplete. It must be SQL')
   return parts.map((part) => part.trim())

@@ -23,7 +23,7 @@ export async function planWhere(
   const { engine } = context
   const inUse = earlier?.state === 'undone' ? undefined : earlier?.definition.where
   if (sql === undefined && inUse !== undefined) {
-    const advice = 'Give it again, or give --where true to forward every row'
+    const advice = 'Specify it again, or use --where true to forward every row'
     throw new ConfigurationError('--where', `${sourceOf(table)} is adopted with --where ${shellQuote(inUse)}. ${advice}`)
   }
   if (sql === undefined || sql.trim().toLowerCase() === 'true') return undefined
@@ -41,7 +41,7 @@ export async function planWhere(
     const { name, isSerial } = column
     const isLate = generated.has(name) || (isSerial && engine.name === 'mysql')
     if (!isLate || !(await readsColumn({ engine, table }, runApart, where, column))) continue
-    const advice = isSerial ? 'Choose the rows by another column' : `Give its expression instead: ${generated.get(name)}`
+    const advice = isSerial ? 'Filter on a different column' : `Use its expression instead: ${generated.get(name)}`
     throw new ConfigurationError('--where', `--where reads ${name}, which has no value until the row is stored. ${advice}`)
   }
   return where
@@ -96,10 +96,10 @@ export async function tryWhere(context: AdoptionContext, adoption: Adoption): Pr
       return { chosenRow: key.length > 0 ? engine.matchesKey(key, engine.quoteText(text(row, 'row_key'))) : where.sql }
     }
     const total = integer(row, 'total')
-    const advice = 'Check the condition, unless each of them was sent already or belongs to another worker'
-    return total === 0 ? {} : { warning: `--where chooses 0 of ${countOf(total, 'row')} checked. ${advice}.` }
+    const advice = 'Check the condition, unless all of these rows were already sent or belong to another worker'
+    return total === 0 ? {} : { warning: `--where matches 0 of ${countOf(total, 'row')} checked. ${advice}.` }
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error
-    return { warning: `${error.message}. A new row for which it fails is refused.` }
+    return { warning: `${error.message}. New rows that cause this error are refused.` }
   }
 }

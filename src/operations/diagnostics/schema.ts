@@ -23,8 +23,13 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
   if (versionProblem !== null) return { ok: false, heals: false, text: versionProblem }
   if (meta.schemaVersion > schemaVersion) {
     if (await lacksOwnRoutines(context)) {
-      const help = `as the owner of the outbox, run outbox migrate --schema ${context.schema} with this release, or use the newer one`
-      return { ok: false, heals: false, text: `version ${meta.schemaVersion} lacks the routines of this earlier release`, help }
+      const help = `as the owner of the outbox, run outbox migrate --schema ${context.schema} with this release, or switch to the newer release`
+      return {
+        ok: false,
+        heals: false,
+        text: `version ${meta.schemaVersion} is missing the routines for this older release`,
+        help,
+      }
     }
     return { ok: true, text: `version ${meta.schemaVersion}, which only the newer release can check in detail` }
   }

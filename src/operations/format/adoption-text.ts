@@ -11,16 +11,16 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
       return adviseOnPrivileges(seenBy)
     case 'trigger-missing':
       return wasAlwaysMarked
-        ? 'run outbox adopt again, with a --pending that selects every row without the mark'
-        : 'stop the service that writes to it, run outbox adopt --undo, and then outbox adopt again, with a --pending that selects only the missed rows'
+        ? 'run outbox adopt again with a --pending that selects every row without the mark'
+        : 'stop the service that writes to it, run outbox adopt --undo, then run outbox adopt again with a --pending that selects only the missed rows'
     case 'child-without-trigger':
       return 'adopt each child table, or detach it with NO INHERIT'
     case 'columns-changed':
-      return 'run outbox adopt again, with every option, corrected for the change'
+      return 'run outbox adopt again with all of its options, updated to match the change'
     case 'default-broken':
-      return 'let the service write that column itself, drop its default, and correct the rows that were written since the adoption'
+      return 'have the service set that column explicitly, drop its default, and correct the rows that were written since the adoption'
     case 'move-stopped':
-      return 'run outbox adopt again with the same options. Until then, new rows with an ordering key wait too'
+      return 'run outbox adopt again with the same options. Until then, new rows with an ordering key are also held back'
   }
 }
 
@@ -30,5 +30,5 @@ export const adviseOnRename = (undo: string): string =>
   'Omit --pending unless the table always had a --mark, or its rows are sent again with new ids'
 
 /** Neither privilege allows selecting rows. */
-export const adviseOnPrivileges = (account = 'the user who migrated'): string =>
-  `grant REFERENCES and TRIGGER on it to ${account}, as whom the monitor reads the catalogue`
+export const adviseOnPrivileges = (account = 'the user that ran the migration'): string =>
+  `grant REFERENCES and TRIGGER on it to ${account} because the monitor reads the catalog as that user`

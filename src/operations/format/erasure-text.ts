@@ -13,9 +13,9 @@ export function previewNotes({ events, matches, unblocked, unblockedIsLowerBound
   const unlisted = events - matches.reduce((sum, match) => sum + match.events, 0)
   const others = `${unblockedIsLowerBound ? 'at least ' : ''}${countOf(unblocked, 'other event')}`
   return [
-    ...(unlisted > 0 ? [`this list leaves out ${countOf(unlisted, 'event')} with other matches`] : []),
+    ...(unlisted > 0 ? [`this list omits ${countOf(unlisted, 'event')} with other matches`] : []),
     ...(unblocked > 0 || unblockedIsLowerBound
-      ? [`the erasure unblocks ${others} of the same ordering keys, which relays will then send`]
+      ? [`the erasure unblocks ${others} with the same ordering keys, which relays will then send`]
       : []),
   ]
 }
@@ -42,5 +42,5 @@ export const describeEnd = (erased: number): string => (erased === 0 ? 'No event
 /** Reports that no events matched and suggests what to try instead. */
 export function describeNoMatch({ aggregateId, orderingKey }: ErasureSelector): string {
   if (aggregateId === undefined && orderingKey === undefined) return 'no event matches'
-  return 'no event matches. An aggregate id or ordering key must match exactly, but a search for a text ignores letter case'
+  return 'no event matches. An aggregate ID or ordering key must match exactly, but a text search is case-insensitive'
 }

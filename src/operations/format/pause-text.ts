@@ -12,6 +12,6 @@ export function pausedByText({ actor, atMs, reason }: OperatorPause, nowMs: numb
 export function alreadyPausedText(pause: OperatorPause, nowMs: number): string {
   return (
     `was already ${pausedByText(pause, nowMs)}. ` +
-    'Your reason was not recorded, and a single resume ends the pause, so agree with its holder on when to resume'
+    'Your reason was not recorded, and a single resume ends the pause, so coordinate with whoever paused it before resuming'
   )
 }

@@ -8,33 +8,38 @@ type DiagnosticOf<Cause> = Extract<Diagnostic, { readonly cause: Cause }>
 
 /** Fallbacks for when the destination type doesn't provide specific advice. */
 const fixes: Readonly<Record<DeliveryError['kind'], string>> = {
-  permission: "grant the permission that the error names, in the relay's role or in the destination's policy",
+  permission: "grant the permission named in the error, using the relay's role or the destination's policy",
   'not-found': 'create it again, or correct its name in the configuration',
-  configuration: 'fix the credentials, key or endpoint that the error names',
+  configuration: 'fix the credentials, key or endpoint named in the error',
   throttling: throttlingFix,
-  other: 'fix the cause that the error names',
+  other: 'fix the cause of the error',
 }
 const fixesIfOthersAccepted: typeof fixes = {
   ...fixes,
   permission: "correct the condition in the relay's role or the destination's policy that denies these events",
-  other: 'fix what makes the destination reject these events',
+  other: 'fix the problem that causes the destination to reject these events',
 }
 
 export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
-  const failing = rejectsAll ? 'it responds, but rejects every request' : 'it is down, and accepts no request'
+  const failing = rejectsAll ? 'it responds, but rejects every request' : 'it is down and not accepting requests'
   const symptom = isMissing(error) ? 'it cannot be found' : failing
-  const state = error.kind === 'throttling' ? 'it throttles' : contrast === null ? symptom : 'it has rejected all recent requests'
+  const state =
+    error.kind === 'throttling'
+      ? 'it is throttling requests'
+      : contrast === null
+        ? symptom
+        : 'it has rejected all recent requests'
   const evidence = [
-    `${state}, so the relays back off; the next attempt is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
+    `${state}, so the relays are backing off; the next attempt is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
     ...(failed === 0 ? [] : [`${atLeast(diagnostic)}${failed} of the events ${failed === 1 ? 'has' : 'have'} failed`]),
     ...(contrast === null ? [] : [describeContrast(contrast)]),
     ...describeLoss(error),
   ]
-  const outageFix = error.kind === 'other' && !rejectsAll ? 'bring the destination back' : fixes[error.kind]
+  const outageFix = error.kind === 'other' && !rejectsAll ? 'restore the destination' : fixes[error.kind]
   const fix = error.advice ?? (contrast === null ? outageFix : fixesIfOthersAccepted[error.kind])
   if (heals && error.code !== RETRY_AFTER)
-    return { evidence, advice: 'the relays keep trying it, and deliver the events once it accepts them' }
+    return { evidence, advice: 'the relays keep retrying and will deliver the events once the destination accepts them' }
   return { evidence, advice: thenRetry(fix, diagnostic) }
 }
 
@@ -51,13 +56,14 @@ export function explainRetrying(diagnostic: DiagnosticOf<'events-retrying'>, age
 
 export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: string): Explanation {
   const { count, retrying, actions } = diagnostic
-  const more = retrying === 0 ? '' : `, and ${atLeast(diagnostic)}${retrying} more ${retrying === 1 ? 'is' : 'are'} still retried`
+  const more =
+    retrying === 0 ? '' : `, and ${atLeast(diagnostic)}${retrying} more ${retrying === 1 ? 'is' : 'are'} still being retried`
   const { evidence, advice } = explainRejections(diagnostic, describeFailed(diagnostic, age) + more)
   const [first] = actions
   const one = first !== undefined && 'ids' in first.filter ? `event ${diagnostic.eventId}` : null
   const [subject, object] =
     count <= 1 ? ['the event is', 'the event'] : one === null ? ['the events are', 'the events'] : [`${one} is`, 'that event']
-  const discard = `a retry cannot succeed, because ${subject} invalid for this destination. Check whether consumers need a replacement. Then discard ${object} and fix the service. A replacement needs a new idempotency key`
+  const discard = `a retry cannot succeed because ${subject} invalid for this destination. Check whether consumers need a replacement. Then discard ${object} and fix the service. A replacement needs a new idempotency key`
   return { evidence, advice: first?.action === 'discard' ? discard : advice }
 }
 
@@ -79,7 +85,7 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string
 
 function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
   if (first?.action === 'pause')
-    return `pause the destination first, or its events will be published before anybody subscribes. Then ${fix}. Subscribe the consumers, and resume the destination`
+    return `pause the destination first, or its events will be published before consumers subscribe. Then ${fix}. Subscribe the consumers and resume the destination`
   return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
 }
 
@@ -90,9 +96,7 @@ function isMissing({ kind, code }: DeliveryError): boolean {
 
 function describeLoss(error: DeliveryError): readonly string[] {
   if (!isMissing(error)) return []
-  return [
-    'if it was deleted, the events that its consumers had not received need a replay: see "Destinations missing" in the runbook',
-  ]
+  return ['if it was deleted, replay the events that its consumers had not received: see "Destinations missing" in the runbook']
 }
 
 /** Skips the comparison for throttling, which can affect any event, so any pattern would be a coincidence. */
@@ -101,11 +105,13 @@ function describeAcceptance(diagnostic: Diagnostic & RejectedEvents): readonly s
   if (error.kind === 'throttling') return []
   if (acceptsOthers) return [describeContrast(contrast)]
   if (diagnostic.cause === 'events-failed' && diagnostic.unsendable) return []
-  return contrast === null ? [] : ['no other event was accepted meanwhile, so the fault may be in the destination as a whole']
+  return contrast === null
+    ? []
+    : ['no other events were accepted during this time, so the problem may affect the entire destination']
 }
 
 function describeContrast(contrast: Contrast | null): string {
-  if (contrast === null || contrast.traits.length === 0) return 'the destination has accepted other events meanwhile'
+  if (contrast === null || contrast.traits.length === 0) return 'the destination accepted other events during this time'
   const { traits, accepted, alike } = contrast
   const last = accepted === 1 ? 'the last event' : `the last ${accepted} events`
   const others = alike === 0 ? last : `${accepted - alike} of ${last}`
@@ -133,6 +139,6 @@ function describeFailed(diagnostic: Diagnostic & BlockingEvents, age: string): s
 export function describeBlocked(diagnostic: Diagnostic & BlockingEvents & { readonly retrying?: number }): string {
   const { count, blocked, retrying = 0 } = diagnostic
   if (blocked === 0) return ''
-  const [keys, them] = count + retrying > 1 ? ['their ordering keys', 'them'] : ['its ordering key', 'it']
-  return `, and ${atLeast(diagnostic)}${countOf(blocked, 'later event')} of ${keys} ${blocked === 1 ? 'waits' : 'wait'} behind ${them}`
+  const [keys, them] = count + retrying > 1 ? ['the same ordering keys', 'them'] : ['the same ordering key', 'it']
+  return `, and ${atLeast(diagnostic)}${countOf(blocked, 'later event')} with ${keys} ${blocked === 1 ? 'is' : 'are'} waiting behind ${them}`
 }

@@ -1,6 +1,6 @@
 const allowedTimes =
-  'It must be a time in UTC, e.g. 2026-11-29 or 2026-11-29T10:00; one with its zone, e.g. 2026-11-29 10:00:00+01; ' +
-  'now, today or yesterday; a time ago, e.g. 30m, 1h30m, 2d or 1w; or milliseconds since 1970.'
+  'It must be a time in UTC, e.g. 2026-11-29 or 2026-11-29T10:00; a time with an offset, e.g. 2026-11-29 10:00:00+01; ' +
+  'now, today or yesterday; a relative time in the past, e.g. 30m, 1h30m, 2d or 1w; or milliseconds since 1970.'
 
 const dayMs = 86_400_000
 const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: dayMs, w: 7 * dayMs }
@@ -47,7 +47,7 @@ function findAmbiguity(text: string): string | undefined {
     const asTimestamp = text.replace(digits, replacement)
     if (!digits.test(text) || parseTimestamp(asTimestamp) === null) continue
     const asEpoch = new Date(Number(text)).toISOString()
-    return `It can mean ${asTimestamp.toUpperCase()} or, as milliseconds since 1970, ${asEpoch}. Write the one that you mean.`
+    return `It can mean ${asTimestamp.toUpperCase()} or, as milliseconds since 1970, ${asEpoch}. Specify one of these instead.`
   }
   return undefined
 }

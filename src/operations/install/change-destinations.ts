@@ -67,8 +67,8 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
   const paused = [
     ...unfinished.map(
       ({ from, to }) =>
-        `"${to.name}" is paused, because the time was too short to move the backlog of its former name "${from.name}". ` +
-        'Run the migration again, and do not resume before',
+        `"${to.name}" is paused because there was not enough time to move the backlog from its former name "${from.name}". ` +
+        'Run the migration again before resuming it',
     ),
     ...plans.flatMap(({ name, notice }) => {
       const resume = inSchema(`outbox resume --destination ${name} --reason "subscribed"`, schema)

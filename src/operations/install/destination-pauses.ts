@@ -10,7 +10,7 @@ export const MOVING = 'The destination has been renamed, and its backlog is bein
 const UNSUBSCRIBED =
   'The bus or topic is new to this outbox, and may have no subscribers. Subscribe the consumers to it, and then resume. It replaces '
 
-const RETURNING = 'It goes back to its earlier target. An update of the same construct resumes it once the relay has changed'
+const RETURNING = 'It is reverting to its previous target. An update to the same construct resumes it after the relay is updated'
 
 /** The reasons that a deployment must keep a destination paused. */
 export interface PausePlan {

@@ -120,8 +120,8 @@ function overlap(one: Rename, other: Rename): boolean {
 function refuseReusedName({ from, to }: Rename, name: string): never {
   throw new ConfigurationError(
     `destinations.${to.name}`,
-    `destinations.${to.name} takes over the target and a route of "${from.name}", but the name "${name}" also stands for ` +
-      'another target before or after this deployment, so events could reach the wrong consumer. Deploy twice: first give ' +
-      `"${from.name}" and every other destination that is renamed a name that is not in use, and then make the whole change`,
+    `destinations.${to.name} takes over the target and a route of "${from.name}", but the name "${name}" also refers to ` +
+      'another target before or after this deployment, so events could reach the wrong consumer. Deploy twice: first rename ' +
+      `"${from.name}" and all other renamed destinations to unused names, then deploy the full change`,
   )
 }

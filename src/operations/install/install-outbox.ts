@@ -84,7 +84,7 @@ async function updateSchedule(context: MigrationContext, { schedule, lacksProfil
   // There's no need to preserve the default profile, and its schedule interval would be wrong for a process started by cron.
   if (recorded !== null && recorded.profile !== 'continuous')
     return [
-      `the recorded profile "${recorded.profile}" and its tick stay, because the file sets no profile. To change them, set profile`,
+      `the recorded profile "${recorded.profile}" and its tick were kept because the file does not set a profile. To change them, set profile`,
     ]
   await recordSchedule(fenced, schema, schedule ?? null, context)
   return []

@@ -20,8 +20,8 @@ import type { Takeover } from '../../store/migrate/takeover/sql-files.js'
 
 /** Shown on every takeover because only the relay knows the configured source. */
 const SOURCE_WARNING =
-  'the default source of messages is now the name of the installation. If source is not set, and consumers or EventBridge ' +
-  'rules match on it, set source to "outbox-relay" and replay the events that they have missed'
+  'the default message source is now the installation name. If source is not set, and consumers or EventBridge ' +
+  'rules match on it, set source to "outbox-relay" and replay the events that they missed'
 
 export interface TakeoverRequest extends InstallRequest {
   /** Destinations where the deployment would replace the bus without an explicit choice. The takeover fails if there are any. */
@@ -99,7 +99,7 @@ export async function migrateInboxWithTakeover(
 function describeLeftAlone({ schema, table }: Format1Table): string {
   const cure =
     table === 'outbox'
-      ? `This release does not deliver its events. To take it over, migrate as its owner, with the installation in ${schema}.outbox_meta`
+      ? `This release does not deliver its events. To take it over, migrate as its owner using the installation name in ${schema}.outbox_meta`
       : `To take it over, run outbox migrate --inbox --schema ${schema === 'public' ? 'outbox' : schema}`
-  return `${schema}.${table} is of format 1 and belongs to another schema or installation, so it was left alone. ${cure}`
+  return `${schema}.${table} uses the legacy schema (format 1) and belongs to another schema or installation, so it was left alone. ${cure}`
 }

@@ -33,8 +33,8 @@ export async function checkUserClaims(
     if (claim.hasOwnSecrets !== true && !isRestored) refuseForeignUser(claim, name, owners)
     warnings.push(
       `database user "${name}" also belongs to ${describeOthers(owners)}. If another deployment serves that outbox, ` +
-        `each can lock the other out. Rotate the ${role}'s secret, which gives it a user of its own. ` +
-        'If you have left that outbox, drop it instead',
+        `each can lock the other out. Rotate the ${role}'s secret to give it a separate user. ` +
+        'If you no longer use that outbox, drop it instead',
     )
   }
   return warnings
@@ -68,15 +68,15 @@ function unusedName(installation: string, role: UserRole): string {
 /** Throws unless the user already belongs to this outbox or `takeOverFrom` is the installation's own name. */
 function refuseForeignUser({ installation, takeOverFrom }: InstallationClaim, name: string, owners: UserOwners): void {
   if (owners.isOwn || (installation !== undefined && takeOverFrom === installation)) return
-  const current = installation === undefined ? 'the present name' : `"${installation}"`
+  const current = installation === undefined ? 'the current name' : `"${installation}"`
   throw new SchemaError(
     `database user "${name}" belongs to ${describeOthers(owners)}, whose functions would be locked out. ` +
       'Users, metrics and alarms are named after the installation, so set installation to a name that no other stage has. ' +
-      `That name is also the default source of messages: set source to ${current} if consumers expect it. ` +
-      `If this is the same installation, and it has left that outbox for good, set takeOverFrom (--take-over-from) to ${current}`,
+      `That name is also the default message source: set source to ${current} if consumers expect it. ` +
+      `If this is the same installation and it has permanently moved from that outbox, set takeOverFrom (--take-over-from) to ${current}`,
   )
 }
 
 function describeOthers({ others }: UserOwners): string {
-  return `the outbox ${others.map((scope) => `"${scope}"`).join(' and ')} of this server`
+  return `the outbox ${others.map((scope) => `"${scope}"`).join(' and ')} on this server`
 }

@@ -27,7 +27,9 @@ export async function prepareRemoval(before: MigrationContext): Promise<RemoveSc
   const { grants } = describeFiles(engines[engine], allFiles(readSchemaDefinition(engine)))
   const existingRoles = await removal.readSharedRoles(before, 'all').catch((error: unknown) => {
     if (!(error instanceof SqlError && isPermissionDenied(error))) throw error
-    throw new SchemaError('the database user may not list roles: run outbox verify as an administrator, such as the master user')
+    throw new SchemaError(
+      'the database user does not have permission to list roles: run outbox verify as an administrator, such as the master user',
+    )
   })
 
   return async (deadline) => {

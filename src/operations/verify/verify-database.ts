@@ -59,7 +59,7 @@ export async function verifyDatabase(
     async run() {
       if (remove === undefined) return 'nothing was created'
       await remove(deadlineAfter(clock, Math.max(timeoutMs, minRemovalTimeoutMs)))
-      return 'nothing is left of the scratch schema and its roles'
+      return 'the scratch schema and its roles were removed'
     },
   }
 
