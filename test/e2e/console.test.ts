@@ -87,7 +87,7 @@ describe('outbox console', () => {
 
   test("opens only the console's own pages", async () => {
     const { code, err } = await rig.run('console', '--open', 'http://example.com/#/events')
-    expect([code, err]).toEqual([2, expect.stringContaining("It must be a page of the console, e.g. '#/events?status=failed'")])
+    expect([code, err]).toEqual([2, expect.stringContaining("It must be a console page, e.g. '#/events?status=failed'")])
   })
 })
 
@@ -271,9 +271,6 @@ describe('an action in batches', () => {
   test('requires the bounds of its preview', async () => {
     const page = await openConsole('--write')
     const step = { action: 'redrive', filter: {}, maxRows: 1, reason, request: randomUUID() }
-    expect(await page.refused('act', step)).toEqual([
-      400,
-      'filter.untilMs is missing. It must be the one that the preview returned',
-    ])
+    expect(await page.refused('act', step)).toEqual([400, 'filter.untilMs is missing. Use the value that the preview returned'])
   })
 })

@@ -93,7 +93,7 @@ describe('the demo', () => {
       expect(processes.map((one) => one.command)).toContain('postgres')
       command.signal('SIGINT', 'group')
       const { code, err } = await command.ended
-      expect(err).toBe('outbox: interrupted; everything is stopped and removed\n')
+      expect(err).toBe('outbox: interrupted; everything was stopped and removed\n')
       expect(code).toBe(130)
       await expectNothingLeft(processes)
     },

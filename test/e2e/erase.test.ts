@@ -20,7 +20,7 @@ test('a dry run counts, an erasure removes, and only the dry run repeats the val
   expect(await run('erase', '--key', MARKER, '--reason', 'again')).toEqual({
     code: 0,
     out: '0 events erased, 0 of them never delivered. No event matched\n',
-    err: expect.stringContaining('no event matches. An aggregate id or') as unknown,
+    err: expect.stringContaining('no event matches. An aggregate ID or') as unknown,
   })
   expect(await json('erase', '--key', MARKER, '--reason', 'again')).toMatchObject({ done: true, events: 0 })
 })

@@ -75,7 +75,7 @@ it('a local stack stops if its parent script exited before the stack started wat
   starter.stderr!.setEncoding('utf8').on('data', (text: string) => (said += text))
   // once nobody is left who could write
   await new Promise((resolve) => starter.once('close', resolve))
-  expect(said).toBe('outbox: stopping, because its parent process has exited. Use --detach to keep it running\n')
+  expect(said).toBe('outbox: stopping because its parent process exited. Use --detach to keep it running\n')
   expect(await temporary.left()).toEqual(['service'])
 })
 

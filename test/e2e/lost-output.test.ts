@@ -24,7 +24,7 @@ function shell(script: string): Promise<{ readonly code: unknown; readonly err: 
 it.runIf(existsSync('/dev/full'))('a command fails if its output goes to a full disk', async () => {
   expect(await shell('outbox migrate --print > /dev/full')).toEqual({
     code: 1,
-    err: 'outbox: the output is incomplete, because standard output cannot be written (ENOSPC)\n',
+    err: 'outbox: the output is incomplete because writing to standard output failed (ENOSPC)\n',
   })
 })
 

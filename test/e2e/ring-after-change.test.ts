@@ -217,7 +217,7 @@ describe('an operator of the profile on-demand', () => {
     environment['OUTBOX_RELAY_FUNCTION'] = name
     expect(await rig.run('resume', 'queue', ...reason)).toMatchObject({
       code: 0,
-      err: `outbox: the relay was not invoked: ${cause}. Due events and alarms wait for its next run, for up to 24 hours, unless you invoke its function\n`,
+      err: `outbox: the relay was not invoked: ${cause}. Due events and alarm updates will wait for its next run, for up to 24 hours, unless you invoke the relay function\n`,
     })
   })
 

@@ -33,7 +33,7 @@ test('an outbox among the tables of a service moves to a new schema', async () =
 test('the outbox of another installation is only taken over on request', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
-  const leftAlone = { takenOver: [], warnings: [expect.stringContaining('public.outbox is of format 1')] }
+  const leftAlone = { takenOver: [], warnings: [expect.stringContaining('public.outbox uses the legacy schema (format 1)')] }
   expect(await rig.migrate({}, { installation: 'billing', undecidedBuses: ['bus'] })).toMatchObject(leftAlone)
   expect(await rig.migrate({}, { installation: undefined })).toMatchObject(leftAlone)
   expect(await rig.migrate({}, { installation: 'billing', takeOverFrom: 'orders' })).toMatchObject({

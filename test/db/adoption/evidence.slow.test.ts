@@ -25,34 +25,34 @@ it.each<[string, string, string[], 'mapped' | 'not mapped', string | null]>([
   ['id', 'varchar(9) UNIQUE', [], 'mapped', null],
   ['id', `int, at ${time}, UNIQUE (id, at)`, [], 'mapped', null],
   ['id', 'varchar(9)', [], 'not mapped', 'may be empty and has no unique index'],
-  ['id', 'varchar(9) NOT NULL', ["'a'", "''"], 'not mapped', 'is empty or repeats in 1 of 2 rows'],
+  ['id', 'varchar(9) NOT NULL', ["'a'", "''"], 'not mapped', 'is empty or duplicated in 1 of 2 rows'],
   ['id', 'varchar(9)', ["'a'", "'A'"], 'mapped', 'has no unique index'],
-  ['id', 'int, UNIQUE (tenant, id)', ['1'], 'not mapped', 'only together with tenant'],
+  ['id', 'int, UNIQUE (tenant, id)', ['1'], 'not mapped', 'only in combination with tenant'],
   ['idempotency_key', 'varchar(9) UNIQUE', ["'a'"], 'mapped', null],
   ['idempotency_key', 'varchar(9)', ["'a'"], 'not mapped', 'has no unique index'],
-  ['idempotency_key', 'varchar(9), UNIQUE (tenant, idempotency_key)', [], 'not mapped', 'only together with tenant'],
+  ['idempotency_key', 'varchar(9), UNIQUE (tenant, idempotency_key)', [], 'not mapped', 'only in combination with tenant'],
   ['event_type', 'int', [], 'mapped', 'consumers get only that value'],
-  ['event_version', 'int, UNIQUE (tenant, event_version)', [], 'mapped', 'seems to count events'],
-  ['event_version', 'text', [], 'mapped', 'unless it has an integer'],
-  ['event_version', 'text', ["'1.0'"], 'not mapped', 'has no value that fits'],
-  ['aggregate_type', 'text', ["'a'", "repeat('a', 256)"], 'mapped', 'does not fit in 1 of 2 rows'],
-  ['aggregate_id', bytes, [uuidBytes], 'not mapped', 'may not be UTF-8'],
+  ['event_version', 'int, UNIQUE (tenant, event_version)', [], 'mapped', 'looks like a sequence number'],
+  ['event_version', 'text', [], 'mapped', 'unless the value is an integer'],
+  ['event_version', 'text', ["'1.0'"], 'not mapped', 'has no valid values'],
+  ['aggregate_type', 'text', ["'a'", "repeat('a', 256)"], 'mapped', 'is invalid in 1 of 2 rows'],
+  ['aggregate_id', bytes, [uuidBytes], 'not mapped', 'not valid UTF-8'],
   ['destination', 'text', ["'q'", 'NULL'], 'mapped', null],
-  ['destination', 'text', ["'q'", "'a@example.com'"], 'mapped', 'names no configured destination in 1 of 2 rows'],
+  ['destination', 'text', ["'q'", "'a@example.com'"], 'mapped', 'does not match a configured destination in 1 of 2 rows'],
   ['destination', 'text', [], 'mapped', 'overrides the routes'],
-  ['headers', 'int', [], 'not mapped', 'unless it has a JSON object'],
+  ['headers', 'int', [], 'not mapped', 'unless the value is a JSON object'],
   ['headers', 'text', ["'a:0:{}'", 'NULL'], 'not mapped', 'headers is not a JSON object'],
   ['payload', 'text', ["'<a/>'"], 'mapped', 'is not JSON in 1 of 1 row'],
   ['payload', on('bytea', 'BLOB'), [], 'mapped', 'base64'],
   ['available_at', instant, ["'2020-01-01'"], 'mapped', null],
-  ['available_at', instant, ["'2037-01-01'"], 'mapped', 'without its ordering key'],
+  ['available_at', instant, ["'2037-01-01'"], 'mapped', 'without their ordering key'],
   ['available_at', `${time} DEFAULT '9999-12-31'`, [], 'not mapped', 'would never be sent'],
   ['created_at', instant, ["'2037-01-01'"], 'mapped', 'is in the future'],
 ])('%s %s with the values %j is %s', async (field, definition, values, outcome, warning) => {
   await create(field, definition, values)
   const { fields, warnings } = await plan()
   expect(fields.some((one) => one.field === field && one.columns.includes(field))).toBe(outcome === 'mapped')
-  expect(warnings).toEqual(warning === null ? [] : [like(new RegExp(`${warning}.* --map ${field}=${field} to use it as it is`))])
+  expect(warnings).toEqual(warning === null ? [] : [like(new RegExp(`${warning}.* --map ${field}=${field} to use it unchanged`))])
 })
 
 const conversionIn = (warning = ''): string => /--map "(.*?)" to convert it/.exec(warning)?.[1] ?? ''
@@ -80,7 +80,7 @@ it("warns of a time without a zone if the database's zone is not UTC, and prints
 
 it('warns that an empty payload may be a placeholder, also if the mapping is given', async () => {
   await create('operations', 'text', ["'[]'", "'[]'", "'[1]'"])
-  expect((await plan('payload=operations')).warnings).toEqual([like('empty in 2 of 3 rows checked. Only an INSERT is forwarded')])
+  expect((await plan('payload=operations')).warnings).toEqual([like('empty in 2 of 3 rows checked. Only inserts are forwarded')])
 })
 
 it('keeps the recorded mapping when the command is repeated, whatever the evidence has become', async () => {
@@ -92,7 +92,7 @@ it('keeps the recorded mapping when the command is repeated, whatever the eviden
   const { out } = await rig.cli(['adopt', '--table', 'box', '--json'])
   expect(JSON.parse(out)).toMatchObject({
     changed: false,
-    warnings: [like('The id comes from n instead'), like('keeps the recorded mapping'), like('It stays mapped')],
+    warnings: [like('The id comes from n instead'), like('keeps the saved mapping'), like('It stays mapped')],
   })
 
   await rig.cli(['adopt', '--table', 'box', '--undo'])

@@ -82,7 +82,7 @@ it('notices a copy of the table that has the trigger too, and removes that trigg
   const repaired = await rig.adoptionCheck()
   await admin.query(`DROP SCHEMA ${copy} ${on('CASCADE', '')}`)
   expect(found).toMatchObject({ ok: false, text: like(`${copy}.box`) })
-  expect(attempts).toMatchObject(Array(2).fill({ code: 2, err: like('has a copy of the trigger of') }))
+  expect(attempts).toMatchObject(Array(2).fill({ code: 2, err: like('has a copy of the trigger on') }))
   expect(repaired).toMatchObject({ ok: true })
   expect(await rig.events()).toEqual([])
 })

@@ -59,7 +59,7 @@ it('repeats the command although the table has a row that the trigger could not 
 
 it('refuses a constant that a CHECK constraint allows for no row, also in an empty table', async () => {
   await rig.createTable(`${columns}, CONSTRAINT known CHECK (state IN ('new', 'sent')), CHECK (k <> '')`)
-  expect(await adopt("state = 'snet'")).toMatchObject({ code: 2, err: like('--mark breaks the check known') })
+  expect(await adopt("state = 'snet'")).toMatchObject({ code: 2, err: like('--mark violates the check known') })
   await rig.adopt({ mark: "state = 'sent', k = NULL" })
   expect(await write('a')).toEqual([true])
 })
@@ -67,7 +67,7 @@ it('refuses a constant that a CHECK constraint allows for no row, also in an emp
 it('decides a unique key on a generated column as it would on a marked one', async () => {
   await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, phase),
     phase int GENERATED ALWAYS AS (CASE state WHEN 'new' THEN 1 WHEN 'taken' THEN 2 END) STORED`)
-  expect(await adopt("state = 'taken'")).toMatchObject({ code: 2, err: like('could break the unique key once') })
+  expect(await adopt("state = 'taken'")).toMatchObject({ code: 2, err: like('could violate the unique key once') })
   await rig.adopt({ mark: "state = 'sent'" })
   expect(await write('a', 'a')).toEqual([true, true])
 })
@@ -96,7 +96,7 @@ it.each([
 ])('refuses a mark that puts %s into a unique key', async (_, mark, constraint) => {
   await rig.createTable(`${columns}, ${constraint}`)
   for (const flags of [[], ['--dry-run'], ['--print']]) {
-    expect(await adopt(mark, ...flags)).toMatchObject({ code: 2, err: like(/--mark could break the unique key once of .*box/) })
+    expect(await adopt(mark, ...flags)).toMatchObject({ code: 2, err: like(/--mark could violate the unique key once of .*box/) })
   }
   expect(await admin.query('SELECT source FROM outbox.adoptions')).toEqual([])
 })
@@ -111,7 +111,7 @@ it.skipIf(isMysql)('does not rely on a unique index whose build has failed', asy
   await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, sent_at)`)
   await writePending('a', 'a')
   await expect(admin.query('CREATE UNIQUE INDEX CONCURRENTLY failed ON box (k)')).rejects.toThrow('could not create')
-  expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like('could break the unique key once') })
+  expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like('could violate the unique key once') })
 })
 
 it.each(['expression', 'generated column'])('marks only the rows that a unique key on %s then leaves out', async (form) => {
@@ -122,7 +122,7 @@ it.each(['expression', 'generated column'])('marks only the rows that a unique k
     `CREATE UNIQUE INDEX once ON box (${isGenerated ? 'part' : value} DESC, ${on('event_type', 'event_type(5)')})`,
   )
   const { out } = await adopt('sent_at = now()')
-  expect(out).toContain('still looks pending, if the mark would give it a new entry in the unique key once.')
+  expect(out).toContain('still looks pending if the mark would change its entry in the unique key once.')
   expect(await write('a', 'a', 'ü,)', 'ü,)')).toEqual([true, true, false, false])
 })
 
@@ -188,7 +188,7 @@ it('does not count a marked row as unmarked if --pending reads no marked column'
 })
 
 it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
-  'moves a row whose mark breaks a deferred constraint (%s)',
+  'moves a row whose mark violates a deferred constraint (%s)',
   async (through) => {
     await createStates()
     await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code) INITIALLY DEFERRED`)
@@ -297,8 +297,8 @@ it.runIf(isMysql)('refuses to mark a partition key, unless that mark is installe
   await admin.query(`CREATE TABLE box (${columns})`)
   await rig.adopt({ mark: "state = 'sent'" })
   await admin.query(`ALTER TABLE box PARTITION BY LIST COLUMNS (state) (PARTITION p VALUES IN ('new', 'sent', 'done'))`)
-  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('chooses the partition') })
-  expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like('chooses the partition') })
+  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('is a partition key') })
+  expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like('is a partition key') })
 })
 
 it.each(["'sent'", 'event_type'])('accepts a mark that looks up the id of another table by %s', async (code) => {
@@ -318,7 +318,7 @@ it('requires a constant to exist in the table that a foreign key names, which th
   await createStates()
   if (!isMysql) await admin.query(`REVOKE ALL ON states FROM ${rig.user}`)
   await rig.createTable(`${columns}, CONSTRAINT known FOREIGN KEY (state) REFERENCES states (id)`)
-  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('--mark could break the foreign key known') })
+  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('--mark could violate the foreign key known') })
   await rig.adopt({ mark: "state = 'sent'" })
   expect(await write('a')).toEqual([true])
 })
@@ -357,7 +357,10 @@ it.each(["state = 'sent'", 'state = k'])('repeats the mark %s for a user who can
     await admin.query(`GRANT ALL ON ${objects} TO ${user}`)
   }
   const print = () => rig.cli(['adopt', '--table', 'box', '--mark', mark, '--print'], user)
-  expect(await print()).toMatchObject({ code: 2, err: like(/the foreign key known .* let this user read that table/) })
+  expect(await print()).toMatchObject({
+    code: 2,
+    err: like(/the foreign key known .* grant this user read access to that table/),
+  })
   await rig.adopt({ mark })
   expect(await print()).toMatchObject({ code: 0, out: expect.not.stringContaining('states') as unknown })
 })
@@ -372,7 +375,7 @@ it('has doctor report a constraint that the trigger does not know, until adopt h
   await rig.adopt({ mark: "state = 'sent'" })
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
   await admin.query('CREATE UNIQUE INDEX once ON box (state)')
-  await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could break the unique key once')
+  await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could violate the unique key once')
 })
 
 it.runIf(isMysql)('reads the constraints however the server quotes names', async () => {
@@ -404,7 +407,7 @@ it('repeats a mark that an earlier release accepted, with a warning', async () =
   await admin.query('CREATE UNIQUE INDEX once ON box (k, state)')
   await admin.query(`UPDATE outbox.adoptions SET definition = REPLACE(definition, '"constraints":[],', '')`)
   for (let round = 0; round < 2; round++) {
-    const warning = 'An INSERT fails if the mark breaks the unique key once.'
+    const warning = 'An INSERT fails if the mark violates the unique key once.'
     expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like(warning) })
   }
   expect(await adopt("state = 'done'")).toMatchObject({ code: 2 })
@@ -447,7 +450,7 @@ it
   ])('refuses a mark after %s', async (sql) => {
   await admin.script(`CREATE TABLE box (id int PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
     CREATE TABLE box_1 PARTITION OF box DEFAULT; ${sql}`)
-  await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could break the .* once of/)
+  await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could violate the .* once of/)
 })
 
 /** Each of `keys` is a table and the columns of a unique index on it. New rows go to box_1a. */
@@ -466,7 +469,10 @@ it.skipIf(isMysql).each([
   ['box_1 (k)', 'box_2 (k, sent_at)'],
 ])('does not let a unique key on %s vouch for one on %s', async (...keys) => {
   await createPartitions(keys)
-  expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like(/could break the unique key box\w*_k_sent_at_idx/) })
+  expect(await adopt('sent_at = now()')).toMatchObject({
+    code: 2,
+    err: like(/could violate the unique key box\w*_k_sent_at_idx/),
+  })
 })
 
 it

@@ -274,7 +274,7 @@ it.skipIf(isMysql)('covers the partitions that the owner adds later', async () =
   await service.script(`CREATE TABLE box (id int, day date, event_type text, payload json, sent boolean, PRIMARY KEY (id, day)) PARTITION BY LIST (day);
     CREATE TABLE box_1 PARTITION OF box FOR VALUES IN ('2030-01-01');
     INSERT INTO box VALUES (1, '2030-01-01', 'A', '{}', false)`)
-  await expect(rig.adopt({ mark: 'day = current_date' })).rejects.toThrow('chooses the partition')
+  await expect(rig.adopt({ mark: 'day = current_date' })).rejects.toThrow('is a partition key')
   await rig.adopt({ pending: 'NOT sent', mark: 'sent = true' })
   await service.script(
     `CREATE TABLE box_2 PARTITION OF box DEFAULT; INSERT INTO box_2 VALUES (2, '2030-01-02', 'A', '{}', false)`,

@@ -157,7 +157,7 @@ it.runIf(isMysql)('says what to grant if the user who migrated cannot see the ta
   const cure = `grant REFERENCES and TRIGGER on it to ${operator}@%`
   expect(await monitor()).toEqual([like('is hidden'), 1])
   expect(await status()).toContain(cure)
-  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('the monitor cannot see'), help: like(cure) })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('the monitor cannot verify'), help: like(cure) })
   await admin.query(`GRANT REFERENCES, TRIGGER ON box TO ${operator}`)
   expect(await monitor()).toEqual([])
 })
@@ -169,5 +169,5 @@ it('has doctor report the rows that look pending, unless --where leaves them to 
   await admin.query("INSERT INTO box (event_type, payload) VALUES ('Other', '{}')")
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
   await admin.query('UPDATE box SET sent = false')
-  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('has 1 row that --pending selects') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('has 1 row matching --pending') })
 })

@@ -19,7 +19,7 @@ it('can be added in a script, repeated, widened and removed, but not forgotten',
   await write('a', 'b', 'c')
   expect(await rig.sourceIds()).toEqual(['1', '4'])
   expect((await adopt(...options, '--where', "k = 'a'")).out).toContain('nothing was changed')
-  expect(await adopt(...options)).toMatchObject({ code: 2, err: like('Give it again, or give --where true') })
+  expect(await adopt(...options)).toMatchObject({ code: 2, err: like('Specify it again, or use --where true') })
 
   await adopt(...options, '--where', "k <> 'c'")
   expect(await rig.sourceIds()).toEqual(['1', '4', '2', '5'])
@@ -62,7 +62,7 @@ it('refuses an expression that is valid on the table but not in a trigger', asyn
   await rig.createTable()
   for (const value of on(['public.box.id', 'CAST(CAST(xmin AS text) AS int)'], ['_rowid'])) {
     for (const request of [{ where: `${value} > 0` }, { map: [`aggregate_id=${value}`] }, { mark: `k = ${value}` }]) {
-      await expect(rig.adopt(request)).rejects.toThrow(/^--(where|map aggregate_id|mark) has .* a trigger cannot compute/)
+      await expect(rig.adopt(request)).rejects.toThrow(/^--(where|map aggregate_id|mark) contains .* a trigger cannot evaluate/)
     }
   }
   // Only MySQL 8 lets a trigger's derived table be named with a schema.
@@ -88,8 +88,8 @@ it('warns if it chooses no row or fails for one, and then judges the columns by 
   expect(await warningsOf("k = 'typo'")).toEqual([])
   await admin.query("INSERT INTO box VALUES (1, 'A', '1', '[1]', NULL), (2, 'A', 'x', '[1]', 'not JSON')")
   expect(await warningsOf("k = '1'")).toEqual([])
-  expect(await warningsOf("k = 'typo'")).toEqual([like('--where chooses 0 of 2 rows'), like('The column headers')])
-  expect(await warningsOf(fallible)).toEqual([like('--where fails'), like('The column headers')])
+  expect(await warningsOf("k = 'typo'")).toEqual([like('--where matches 0 of 2 rows'), like('Column headers')])
+  expect(await warningsOf(fallible)).toEqual([like('--where fails'), like('Column headers')])
 })
 
 it.each([

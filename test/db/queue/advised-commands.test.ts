@@ -80,7 +80,7 @@ test('status names the type that makes up a backlog before it advises anything e
   await makeLate()
   const status = await outbox('status')
   expect(status).toMatch(
-    /a sample of the oldest waiting events, 90% have the type PriceChanged\.[^]*Action required: if a service has/,
+    /a sample of the oldest waiting events, 90% have the type PriceChanged\.[^]*Action required: if a service wrote/,
   )
   expect(status).toMatch(/^bus .* up\nqueue .* delayed$/m)
   expect((await callConsole('now', {})).states).toMatchObject([{ text: 'up' }, { text: 'delayed' }])

@@ -319,7 +319,7 @@ describe('a new bus without subscribers', () => {
 
   test('is resumed by a deployment that goes back to the target that it replaced, but only after the relay has changed', async () => {
     for (const description of ['a bus1 X', 'a bus2 X', 'a bus3 X']) await deploy(description)
-    expect((await deploy('a bus1 X')).paused).toEqual([expect.stringContaining('goes back to its earlier target')])
+    expect((await deploy('a bus1 X')).paused).toEqual([expect.stringContaining('reverting to its previous target')])
     expect(await pausedNames()).toEqual(['a'])
     // The cleanup at the end of an update looks like a rollback.
     await deploy('a bus1 X', { isRollback: true })

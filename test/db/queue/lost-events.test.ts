@@ -54,7 +54,7 @@ test('a lost event shows in the metric and in status until it is repaired', asyn
   const [, id] = await rig.write('Made', null, 3)
   await lose(id)
   expect(await statusLines()).toEqual([
-    expect.stringMatching(/at least 1 event in the table events is neither queued.*outbox doctor --repair/),
+    expect.stringMatching(/at least 1 event in the events table is neither queued.*outbox doctor --repair/),
   ])
   expect(await readMetrics(database, 'outbox', 'shop')).toContain('outbox_lost_events{installation="shop"} 1')
   expect([await monitor(), await monitor()]).toEqual([1, 1])

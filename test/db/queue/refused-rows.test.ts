@@ -105,8 +105,10 @@ test('refused rows show in the metric and in status, without their payloads, unt
   expect(await readMetrics(rig.executor as SqlDatabase, 'outbox', 'shop')).toContain('outbox_refused_rows{installation="shop"} 3')
 
   const { out } = await outbox('status')
-  expect(out).toMatch(new RegExp(`2 refused rows of shop.outbox\n +- the oldest is row ${row} with source id 17`))
-  expect(out).toMatch(/bare JSON string[^]*outbox refused --table shop.outbox --column payload\n\n.*1 refused row of shop.other/)
+  expect(out).toMatch(new RegExp(`2 refused rows from shop.outbox\n +- the oldest is row ${row} with source id 17`))
+  expect(out).toMatch(
+    /bare JSON string[^]*outbox refused --table shop.outbox --column payload\n\n.*1 refused row from shop.other/,
+  )
   const json = (await outbox('status', '--json')).out
   expect(JSON.parse(json)).toMatchObject({ refusedRows: [{ count: 2, oldest: { row, reason: BARE_STRING } }, { count: 1 }] })
   const list = (await outbox('refused', '--table', 'outbox', '--column', 'payload')).out
@@ -136,7 +138,7 @@ test('rows that an interrupted adoption holds back raise the alarm after 15 minu
     await rig.query(`INSERT INTO outbox.held_rows (source, is_sent, held_at) VALUES ('shop.outbox', ${isSent}, ${heldAt})`)
   }
   expect(await monitor()).toEqual([1])
-  expect((await outbox('status')).out).toContain('an unfinished adoption holds back at least 1 row')
+  expect((await outbox('status')).out).toContain('an unfinished adoption is holding back at least 1 row')
 })
 
 test('a corrected row is sent once, with its id and source id, and a dry run changes nothing', async () => {
@@ -166,7 +168,7 @@ test('a row that is still invalid stays as it was, and the others are sent in or
   for (const flags of [['--dry-run'], []]) {
     const { code, out, err } = await send('--all', '--unquote', ...flags)
     expect([code, out]).toEqual([2, expect.stringMatching(/^2 rows/)])
-    expect(err).toContain(`still refused, and unchanged: 1 row\nrow ${row}: payload is not JSON`)
+    expect(err).toContain(`still refused and left unchanged: 1 row\nrow ${row}: payload is not JSON`)
     expect(err).toContain('(--wrap <field> or --payload-file <file>)')
   }
   expect((await send('--row', row)).err).toContain('(--unquote, --wrap <field> or --payload-file <file>)')
@@ -178,7 +180,7 @@ test('--wrap keeps a JSON value, and makes a string of any other text', async ()
   for (const payload of ['"text"', '<a b="c"/>\n', '']) await refuse('payload is not JSON', { payload })
   expect(await send('--column', 'payload', '--wrap', 'the "body"', '--limit', 2)).toMatchObject({
     code: 0,
-    err: containing('repeat it'),
+    err: containing('rerun the command'),
   })
   await send('--column', 'payload', '--wrap', 'the "body"')
   const bodies = (await queued()).map(({ payload }) => (JSON.parse(payload) as Record<string, unknown>)['the "body"'])
@@ -270,13 +272,13 @@ test('a row that the trigger of an adopted table refused is sent under the id th
 })
 
 test.each([
-  ['discard --reason x', 'discard has no filter'],
+  ['discard --reason x', 'discard requires a filter'],
   ['discard --all', '--reason is not set'],
-  ['--all --unquote', '--unquote is not for "refused list". The action must be send'],
-  ['show', 'show needs --row'],
+  ['--all --unquote', '--unquote cannot be used with "refused list". The action must be send'],
+  ['show', 'show requires --row'],
   ['send --all --dry-run --set id=1', 'The column must be one of event_type,'],
   ['send --all --dry-run --set headers={} --unset headers', 'headers is corrected twice'],
-  ['send --all --dry-run --payload-file missing.json', 'must be a readable file in UTF-8'],
+  ['send --all --dry-run --payload-file missing.json', 'must be a readable UTF-8 file'],
 ])('outbox refused %s is a usage error', async (line, message) => {
   expect(await outbox('refused', ...line.split(' '))).toEqual({ code: 2, out: '', err: containing(message) })
 })

@@ -151,7 +151,7 @@ test('a replay that consumers should handle once more says what raw messages nee
   await open('#/events?status=delivered&destination=bus')
   await page.getByRole('button', { name: 'Replay…' }).click()
   await page.getByLabel('Reason', { exact: true }).waitFor()
-  const warning = page.getByText('an inbox before 0.9.0 skips these messages')
+  const warning = page.getByText('inboxes older than 0.9.0 skip these messages')
   expect(await warning.count()).toBe(0)
   await page.getByLabel('handle all of them once more').check()
   await warning.waitFor()
@@ -310,7 +310,7 @@ test('a replay shows its command from the start, which finishes it without repea
   await open('#/events?status=delivered&type=BonusEarned', tab)
   await tab.getByRole('button', { name: 'Replay…' }).click()
   await tab.getByLabel('handle all of them once more').check()
-  await tab.getByText('an inbox before 0.9.0').waitFor()
+  await tab.getByText('inboxes older than 0.9.0').waitFor()
   await tab.getByLabel('Reason', { exact: true }).fill('uncredited')
   await tab.getByLabel('Type 1001 to confirm').fill('1001')
   let release = (): void => undefined

@@ -113,7 +113,7 @@ describe("the console's pages", () => {
     const id = await refusedId()
     await incident.query(`INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('<b>stock</b>', '${id}')`)
     const consumers = (await open(`#/event/${id}`)).getByRole('region', { name: 'Consumers' })
-    expect(await consumers.innerText()).toMatch(/Handled by a consumer named "<b>stock<\/b>" .*\s+.*with none, are not shown/)
+    expect(await consumers.innerText()).toMatch(/Handled by a consumer named "<b>stock<\/b>" .*\s+.*or no inbox are not shown/)
   })
 
   test('a healthy overview says that it does not cover consumers', async () => {
@@ -138,7 +138,9 @@ describe("the console's pages", () => {
     const page = await open('#/events?status=pending&destination=billing')
     await page.getByRole('button', { name: 'Acknowledge' }).click()
     const warning = await page.getByText('keeps the cluster awake').innerText()
-    expect(warning).toMatch(/^Acknowledged events at "billing" are still retried.*pause their destination\.$/)
+    expect(warning).toMatch(
+      /^Acknowledged events at "billing" are still being retried.*pause their destination\. Discard them only if no consumer needs them\.$/,
+    )
   })
 
   test('filters accept typed input, and an invalid one is rejected rather than ignored', async () => {

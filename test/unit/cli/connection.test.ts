@@ -68,10 +68,10 @@ describe('a password in a wrong command line', () => {
     [['show', 'mysql://app:hunter2  @/#hunter2@127.0.0.1'], 'mysql://app:***@127.0.0.1'],
     [[withPassword], 'unknown command'],
     [['migrate', '--config', withPassword], 'cannot be read'],
-    [['doctor', '--database', withPassword], '--database is a URL. Give a URL as --database-url'],
+    [['doctor', '--database', withPassword], '--database is a URL. To connect with a URL, use --database-url'],
     [['doctor', '--database-url', 'postgres://app:hunter2#@127.0.0.1/orders'], 'percent-encode special characters'],
     [['status', '--database-url', withPassword, '--cluster-arn', clusterArn], 'cannot be used with'],
-    [['status', '--database-url', withPassword, '--database', 'shop'], '--database-url names the database "orders"'],
+    [['status', '--database-url', withPassword, '--database', 'shop'], '--database-url specifies the database "orders"'],
   ])('is not repeated: %j', async (args, message) => {
     const terminal = fakeTerminal()
     expect(await runCli(args, terminal)).not.toBe(0)

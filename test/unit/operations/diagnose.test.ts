@@ -97,15 +97,15 @@ test('an outage is one problem, with its cause, backlog, age, last error and rem
   expect(problems({ destinations: [{ ...up, paused: accessDenied }], causes })).toEqual([
     `destinations problem: AccessDenied at "orders" (queue/orders)
 - 1204 events are waiting, the oldest for 3 hours
-- it is down, and accepts no request, so the relays back off; the next attempt is in 40 seconds
-- the last error: it says so
-Action required: grant the permission that the error names, in the relay's role or in the destination's policy. Then retry the events
+- it is down and not accepting requests, so the relays are backing off; the next attempt is in 40 seconds
+- last error: it says so
+Action required: grant the permission named in the error, using the relay's role or the destination's policy. Then retry the events
 outbox retry --destination orders --status pending --reason "..."`,
   ])
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
   expect(problems({ destinations: [{ ...up, paused: busy }] })).toEqual([
     expect.stringMatching(
-      /the next attempt is now\n.*\nIt recovers automatically: the relays keep trying it, and deliver the events once it accepts them$/,
+      /the next attempt is now\n.*\nIt recovers automatically: the relays keep retrying and will deliver the events once the destination accepts them$/,
     ),
   ])
 })
@@ -114,10 +114,10 @@ test('a failed event and the events that it blocks are one problem, which names 
   const failed = { ...cause, failed: true, errorCode: 'InternalError', error: 'gave up after 10 charged attempts', behind: 200 }
   expect(problems({ causes: [failed] })).toEqual([
     `failed problem: InternalError at "orders"
-- event ${id} failed 3 hours ago, and 200 later events of its ordering key wait behind it
-- the destination has accepted other events meanwhile
-- the last error: gave up after 10 charged attempts
-Action required: fix what makes the destination reject these events. Then retry the failed events
+- event ${id} failed 3 hours ago, and 200 later events with the same ordering key are waiting behind it
+- the destination accepted other events during this time
+- last error: gave up after 10 charged attempts
+Action required: fix the problem that causes the destination to reject these events. Then retry the failed events
 outbox retry --id ${id} --destination orders --status failed --reason "..."`,
   ])
   expect(problems({ causes: [{ ...failed, events: 12, behind: 0 }] })).toEqual([
@@ -130,7 +130,9 @@ outbox retry --id ${id} --destination orders --status failed --reason "..."`,
 test('failed and pending events with one error are one problem, also while the relays back off', () => {
   const pending = { ...cause, errorCode: 'InternalError', events: 4, behind: 6 }
   const causes = [pending, { ...pending, failed: true, error: 'gave up after 10', events: 3 }]
-  expect(problems({ causes })).toEqual([expect.stringMatching(/3 events failed.* 4 more are still retried, and 12 later events/)])
+  expect(problems({ causes })).toEqual([
+    expect.stringMatching(/3 events failed.* 4 more are still being retried, and 12 later events/),
+  ])
   const destinations = [{ ...up, paused: { seconds: 1, errorCode: 'InternalError', error: 'no' } }]
   expect(problems({ causes, destinations })).toEqual([
     expect.stringMatching(/19 events are waiting[^]*3 of the events have failed[^]*--status failed --error InternalError/),
@@ -143,8 +145,8 @@ test('a rejection at a destination that is up is reported at once, not after the
   expect(problems({ causes: [refused] })).toEqual([
     `overdue problem: AccessDenied at "orders"
 - event ${id} is waiting for a retry, due for 2 minutes
-- the last error: no
-Action required: grant the permission that the error names, in the relay's role or in the destination's policy. Then retry the events
+- last error: no
+Action required: grant the permission named in the error, using the relay's role or the destination's policy. Then retry the events
 outbox retry --id ${id} --destination orders --status pending --reason "..."`,
   ])
   expect(problems({ causes: [{ ...refused, oldestMs: nowMs - 50_000 }] })).toEqual([])
@@ -155,7 +157,7 @@ test('a backlog is attributed to the relay if that is stopped or was killed', ()
   expect(problems({ causes, life: { relay: pass(hour), cleanup: pass(0) } })).toEqual([
     `relay problem: the last relay run ended 60 minutes ago, and the relay has no heartbeat
 - 7 events are waiting, the oldest for 3 minutes
-Action required: check the relay's schedule, throttles and log on Lambda, or else that outbox run is running`,
+Action required: check the relay's schedule, throttles and log on Lambda, or check that outbox run is running`,
   ])
   expect(
     problems({ causes, life: { relay: { ...pass(180_000, 20_000), lastUnfinishedMs: nowMs - 170_000 }, cleanup: pass(0) } }),
@@ -172,7 +174,7 @@ test('a misspelt destination is reported with a suggestion, and any other withou
   expect(report('ordres')).toEqual([
     expect.stringMatching(/\noutbox reroute --destination ordres --to orders --limit all --reason "..."$/),
   ])
-  expect(report('warehouse')).toEqual([expect.stringMatching(/Action required: add it to the configuration, and deploy$/)])
+  expect(report('warehouse')).toEqual([expect.stringMatching(/Action required: add it to the configuration and deploy$/)])
 })
 
 test('a shrinking backlog is reported with its rates and its time to drain', () => {
@@ -191,7 +193,7 @@ describe('beyond the counted events', () => {
 
   test('the time to drain is a lower bound, from all that was counted', () => {
     const state = { nowMs, destinations: [deep], causes: [sample], traffic: traffic(0, 3000), alarmAgeSeconds: 86_400 }
-    expect(problems(state).join()).toContain('the backlog is shrinking, and needs at least 11 hours to clear')
+    expect(problems(state).join()).toContain('the backlog is shrinking and will take at least 11 hours to clear')
     expect(timeLeft(slowestOf(throughputsOf(state as unknown as DeliveryState)))).toBe('at least 11 hours')
   })
 
@@ -235,7 +237,7 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
   [
     'full slots, however fast a request is',
     { loads: measured({ busyPercent: 95 }) },
-    /requestsInFlight to 24, if it can take more$/,
+    /requestsInFlight to 24 if it can handle more load$/,
   ],
   [
     'full slots and a level backlog',
@@ -250,16 +252,20 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
     { loads: measured({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] },
     /run outbox status again/,
   ],
-  ['idle slots under a long transaction', { loads: measured({}), horizonHolders: [session] }, /end its transaction/],
-  ['throttled requests', { loads: measured({ throttledRequests: 9 }) }, /rate limit or quota raised$/],
-  ['as few keys as slots', { loads: measured({ busyPercent: 95 }), causes: fewKeys }, /finer ordering keys/],
-  ['one long key among short ones', { loads: measured({}), causes: [{ ...manyKeys, keysBehind: 1 }] }, /finer ordering keys/],
+  ['idle slots under a long transaction', { loads: measured({}), horizonHolders: [session] }, /end the transaction/],
+  ['throttled requests', { loads: measured({ throttledRequests: 9 }) }, /increase the destination's rate limit or quota$/],
+  ['as few keys as slots', { loads: measured({ busyPercent: 95 }), causes: fewKeys }, /more granular ordering keys/],
+  [
+    'one long key among short ones',
+    { loads: measured({}), causes: [{ ...manyKeys, keysBehind: 1 }] },
+    /more granular ordering keys/,
+  ],
   ['many keys, and a hot key of another destination', { loads: measured({}), causes: [manyKeys] }, /run more relays/],
   ['passes that send it nothing', { traffic: traffic(1200, 0) }, /have this destination in their configuration/],
   [
     'backoffs after failing requests',
     { loads: measured({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
-    /fix the cause that the error names/,
+    /fix the cause of the error/,
   ],
 ])('the one action for a backlog follows from %s', (_, state, advice) => {
   const found = problems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 800), ...state })
@@ -288,8 +294,8 @@ test.each([
   ['AccessDenied', 'https://sqs.eu-central-1.amazonaws.com/111122223333/orders', /grant sqs:SendMessage/],
   ['AuthorizationError', 'arn:aws:sns:eu-central-1:111122223333:orders', /grant sns:Publish/],
   ['AccessDeniedException', 'arn:aws:events:eu-central-1:111122223333:event-bus/orders', /grant events:PutEvents/],
-  ['TimeoutError', 'arn:aws:sns:eu-central-1:111122223333:orders', /bring the destination back/],
-  ['DebeziumFeedUnavailable', 'debezium:orders', /bring the destination back/],
+  ['TimeoutError', 'arn:aws:sns:eu-central-1:111122223333:orders', /restore the destination/],
+  ['DebeziumFeedUnavailable', 'debezium:orders', /restore the destination/],
 ])('the advice for %s blames the whole destination only if that accepts nothing', (errorCode, target, wholeDestination) => {
   const causes = [{ ...rejected, errorCode, typeRange: ['Paid', 'Paid'] } as const]
   const report = (paused: Backlog['paused'], contrasts: Contrast[]): string =>
@@ -349,9 +355,9 @@ test('the oldest holder of the horizon is named, with the statement that ends it
     transactions: 200_000,
   } as const
   expect(problems({ horizonHolders: [session, slot] })).toEqual([
-    'horizon problem: a long transaction slows down the relay\n- session 4711 (user "ann", application "psql", open for 3 hours), ' +
-      'the oldest of 2, keeps dead rows in the queue\n- if it has written events, it also blocks every other writer of their ' +
-      'ordering keys\nAction required: have its owner end its transaction, or a database administrator end the session with ' +
+    'horizon problem: a long-running transaction is slowing down the relay\n- session 4711 (user "ann", application "psql", open for 3 hours), ' +
+      'the oldest of 2, is preventing the removal of dead rows from the queue\n- if it has written events, it also blocks all other writers that use the same ' +
+      'ordering keys\nAction required: ask its owner to end the transaction, or ask a database administrator to terminate the session with ' +
       'pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
   ])
   expect(problems({ horizonHolders: [slot] })[0]).toMatch(/replication slot "dr" \(200000 transactions old\)[^]*drop the slot/)
@@ -439,7 +445,7 @@ test.each([
   (target, errorCode, command) => {
     for (const paused of [null, { seconds: 1, errorCode, error: 'no' }]) {
       const found = problems({ destinations: [{ ...up, target, paused }], causes: [{ ...cause, errorCode }] })
-      expect(found).toEqual([expect.stringMatching(`need a replay[^]*\noutbox ${command} `)])
+      expect(found).toEqual([expect.stringMatching(`replay the events[^]*\noutbox ${command} `)])
     }
   },
 )
@@ -460,7 +466,9 @@ test.each([
   }
   const limitedTo = (maxPerSecond: number): string =>
     problems({ ...state, paces: [{ destination: 'orders', maxPerSecond, rejectsAll: false }] }).join()
-  expect(limitedTo(10)).toMatch(/its maxPerSecond of 10 limits all relays together\n.*raise the destination's maxPerSecond/)
+  expect(limitedTo(10)).toMatch(
+    /its maxPerSecond of 10 limits the combined rate of all relays\n.*raise the destination's maxPerSecond/,
+  )
   expect(limitedTo(1000)).toMatch(/run more relays/)
 })
 
