@@ -1,5 +1,5 @@
-// The process that runs one handler's invocations, one after another, as Lambda's runtime does. Its argument is the path of
-// the bundle; invocations arrive, and results leave, over the channel to the process that started it.
+// A child process that emulates the Lambda runtime by running a handler's invocations sequentially. It takes the bundle path as
+// its argument and exchanges invocations and results with its parent over IPC.
 import { pathToFileURL } from 'node:url'
 import { joinLongVariables, endLine, type HostMessage, type InvokeMessage } from './lambda/host-protocol.js'
 
@@ -9,9 +9,9 @@ const { env } = process
 joinLongVariables(env)
 const send = (message: HostMessage) => void process.send?.(message)
 
-// Ctrl-C reaches every process of the terminal: the stack decides when this one ends
+// Ignore Ctrl-C, which signals the whole process group, so that the stack controls the shutdown order.
 process.on('SIGINT', () => undefined)
-// The stack has ended, for whatever reason.
+// Exit when the stack's process exits, even if it crashed.
 process.on('disconnect', () => process.exit(0))
 
 function contextOf({ requestId, timeoutMs }: InvokeMessage) {

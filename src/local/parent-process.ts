@@ -8,8 +8,8 @@ import { commandOf, isAlive } from './server/processes.js'
 const lookEveryMs = 500
 
 /**
- * Returns once whoever started this process has ended, however it did: an `npx` that is killed tells nobody. It may be gone
- * already.
+ * Resolves when the process that started this one has exited, which may already be the case. Uses polling because a killed `npx`
+ * doesn't signal its children.
  */
 export async function parentExited(): Promise<void> {
   const { ppid } = process
@@ -21,14 +21,14 @@ export async function parentExited(): Promise<void> {
 }
 
 /**
- * The parent. npm and npx, and the shell that they start a command in, only stand between it and whoever ran them: that one
- * counts, too. Undefined if one of them is gone.
+ * Returns the ancestors to watch: any package manager and shell wrappers, plus the process that ran them. Returns undefined if
+ * one of them has already exited.
  */
 async function parentsOf(pid: number): Promise<readonly number[] | undefined> {
   const { parent, session } = await originOf(pid)
   // The process was started from outside this container.
   if (parent === 0) return []
-  // A process is born into the session of its parent, unless it begins its own. A parent of another session has only adopted it.
+  // A process inherits its parent's session unless it's a session leader, so a mismatch means that it was reparented.
   if (session !== pid && session !== (await originOf(parent)).session) return undefined
   const isBetween = /^\S*sh -c |^(npm|npx) |[/\\](npm|npx|pnpm|yarn)(-cli)?(\.c?js)? /.test(`${await commandOf(parent)} `)
   if (!isBetween) return [parent]
@@ -38,11 +38,12 @@ async function parentsOf(pid: number): Promise<readonly number[] | undefined> {
 
 async function originOf(pid: number): Promise<{ readonly parent: number; readonly session: number }> {
   try {
-    // the command, which may hold anything, is in brackets; state, parent, group and session follow it
+    // The command is in parentheses and can contain any character. It's followed by the state, parent, group and session.
     const [, parent, session] = /^.*\) \S (\d+) \d+ (\d+)/s.exec(await readFile(`/proc/${pid}/stat`, 'utf8')) ?? []
     return { parent: Number(parent), session: Number(session) }
   } catch {
-    // macOS does not tell sessions. There only the first process adopts others, and it starts no commands.
+    // macOS doesn't report session IDs. Treat PID 1 as a separate session because it adopts all orphans and never runs user
+    // commands.
     const listed = await promisify(execFile)('ps', ['-o', 'ppid=', '-p', String(pid)]).catch(() => undefined)
     return { parent: Number(listed?.stdout ?? 0), session: pid === 1 ? 1 : 0 }
   }

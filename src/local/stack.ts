@@ -33,10 +33,11 @@ export type { Exchange, HandlerName, InvocationResult, LocalStack, LocalStackDes
 const INBOX_MS = 60_000
 
 /**
- * Starts a whole local stack: a database with the outbox in it, RDS Data API, SQS, SNS and EventBridge behind one endpoint, and
- * the very handlers that run in an account, on their schedules.
+ * Starts a database with the outbox installed, a single endpoint for the emulated AWS services, and the same scheduled Lambda
+ * handlers that run on AWS.
  *
- * @throws ConfigurationError if the port is taken or the configuration is wrong; OutboxError if something does not start.
+ * @throws ConfigurationError if the port is in use or the configuration is invalid.
+ * @throws OutboxError if a component fails to start.
  * @example
  * const stack = await startLocalStack({ port: 0, relays: 2 })
  * process.env.AWS_ENDPOINT_URL = stack.description.endpoint
@@ -56,7 +57,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
   }
 
   try {
-    // The endpoint needs these before they can be created, because they contain its port.
+    // These are assigned later to break a cycle: the endpoint calls them, but they need its port.
     const late: { stack?: LocalStack; console?: LocalConsole; plan?: ResourcePlan; functions?: LocalFunctions } = {}
     const databaseServer = await startDatabaseServer(options)
     started.push(() => databaseServer.stop())
@@ -126,7 +127,8 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
       log,
     }))
     started.push(() => functions.stop())
-    // A database that is kept may hold any release or format 1, which only the migration can tell.
+    // Only use the install script on a fresh database. A persisted one may contain any release's schema, including the legacy
+    // schema, so leave it to the migration.
     if (options.dataDirectory === undefined && options.mysqlUrl === undefined) await database.install()
     const migrated = await functions.byHandler.migrate.invoke()
     if (migrated.error !== null)
@@ -134,7 +136,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     if (inbox === 'on') await installInbox(description, databaseServer.engine, log)
 
     const { relay = 60, monitor = 60, cleanup = 3600 } = options.periods ?? {}
-    // The first event should not have to wait a minute.
+    // Start the relays now so that the first event doesn't wait for the schedule.
     for (const one of functions.relays) functions.start(one.name, {})
     const stopScheduler = startScheduler([
       ...functions.relays.map((one) => ({
@@ -176,7 +178,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
   }
 }
 
-/** Installs the inbox, so that a consumer can run against the same database. */
+/** Installs the inbox so that consumers can use the same database. */
 function installInbox(stack: LocalStackDescription, engine: EngineName, log: (line: string) => void): Promise<void> {
   const deadline = deadlineAfter(systemClock, INBOX_MS)
   return withDataApi(stack, async (owner) => {

@@ -3,12 +3,12 @@ import type { Destination, Destinations } from '../../destinations/kinds.js'
 import { ACCOUNT } from '../protocol/service-call.js'
 
 const PROXY_VARIABLE = /^(NODE_USE_ENV|HTTPS?|NO)_PROXY$/i
-/** These say where spans go. The service's name and attributes are left out, because they describe the caller. */
+/** The variables that configure span export. The service name and attributes are excluded because they describe the caller. */
 const TRACING_VARIABLE = /^OTEL_(EXPORTER_OTLP_|TRACES_|SDK_DISABLED$)/
 
 /**
- * The local stack never reads from an AWS account, so the variable `OUTBOX_SECRET_<DESTINATION>` replaces a secret that is in one.
- * A secret of the local Secrets Manager is read as it would be on AWS.
+ * Replaces a secret in an AWS account with the `OUTBOX_SECRET_<DESTINATION>` variable because the local stack never reads from
+ * AWS. Secrets in the local Secrets Manager are read as usual.
  */
 export function withLocalSecret(name: string, destination: Destination): Destination {
   if (!('secretArn' in destination) || destination.secretArn === undefined) return destination
@@ -16,13 +16,14 @@ export function withLocalSecret(name: string, destination: Destination): Destina
   return { ...destination, secretArn: undefined, secretEnv: `OUTBOX_SECRET_${variableSuffix(name)}` }
 }
 
-/** Returns the form in which the name of a destination or queue appears in the name of an environment variable. */
+/** Converts a destination or queue name for use in an environment variable name. */
 export function variableSuffix(name: string): string {
   return name.toUpperCase().replaceAll(/[^A-Z0-9]/g, '_')
 }
 
 /**
- * Picks the variables that a relay needs to reach its destinations and a collector of spans. A local function inherits no others.
+ * Selects the variables that a relay needs to reach its destinations and a trace collector. Local functions don't inherit the
+ * rest of the environment.
  *
  * @throws ConfigurationError if a destination's credentials are not set.
  */

@@ -20,7 +20,7 @@ export interface LocalConfig {
   /** The source of every message. It defaults to the name of the local installation. */
   readonly source: string | undefined
   readonly relay: ResolvedTuning
-  /** It applies only if the stack runs no relays of its own, and whoever uses it starts the passes. */
+  /** Only applies when the stack has no scheduled relays and the caller invokes the relay instead. */
   readonly schedule: ReturnType<typeof scheduleIn>
   readonly retentionSeconds: number | undefined
   readonly failedRetentionSeconds: number | undefined
@@ -28,7 +28,7 @@ export interface LocalConfig {
   readonly ignored: readonly string[]
 }
 
-/** Four destinations. Everything goes to `bus`, unless a row names another one. */
+/** The default configuration. Events go to `bus` unless they specify another destination. */
 const withoutFile = {
   destinations: {
     bus: { type: 'eventbridge', create: {} },
@@ -40,9 +40,9 @@ const withoutFile = {
 } as const satisfies PartialConfig
 
 /**
- * Reads the file of `cdk deploy -c config=FILE`, or takes the same as an object.
+ * Reads the configuration from a file or an object, in the same format as `cdk deploy -c config=FILE`.
  *
- * @throws ConfigurationError naming file, property, value seen and value allowed.
+ * @throws ConfigurationError with the file, the property, and the actual and allowed values.
  */
 export function readLocalConfig(config: string | PartialConfig = {}): LocalConfig {
   return typeof config === 'string' ? useConfigFile(config, localConfig) : localConfig(config)

@@ -7,9 +7,9 @@ import { queueDefaults } from '../../destinations/sqs/kind.js'
 import { ACCOUNT, REGION, nameOf } from '../protocol/service-call.js'
 import { variableSuffix, withLocalSecret } from './credentials.js'
 
-/** The queues, topics and buses that a set of destinations needs, by the names that people use for them. */
+/** The queues, topics and buses to create for a set of destinations, keyed by their user-facing names. */
 export interface ResourcePlan {
-  /** The same destinations, in the local stack. */
+  /** The destinations, rewritten to point to local resources. */
   readonly destinations: Destinations
   /** The queues of `sqs` destinations, plus `<destination>-target` for each bus and `<destination>-subscriber` for each topic. */
   readonly queues: Readonly<Record<string, string>>
@@ -17,13 +17,13 @@ export interface ResourcePlan {
   readonly created: ReadonlyMap<string, Readonly<Record<string, string>>>
   readonly topics: Readonly<Record<string, string>>
   readonly buses: Readonly<Record<string, string>>
-  /** The queue, topic or bus behind one of these names; any other name as it is. */
+  /** Resolves a user-facing name to its queue, topic or bus. Unknown names are returned unchanged. */
   resourceOf(name: string): string
 }
 
 /**
- * Plans what to create: a queue, topic or bus has the name of the one in the account, or of its destination where a deployment
- * would create it. Each bus sends all its events to a queue, each topic has a queue subscribed.
+ * Plans the local resources. An existing queue, topic or bus keeps its AWS name, and one that a deployment would create is named
+ * after its destination. Each bus and topic also gets a queue that receives all of its events.
  */
 export function planResources(destinations: StackConfig['destinations'], endpointUrl: string): ResourcePlan {
   const own: Record<string, string> = {}
@@ -84,7 +84,7 @@ export function planResources(destinations: StackConfig['destinations'], endpoin
   }
 }
 
-/** Returns the queue in which a destination's messages arrive. `name` may also be that of a queue or a dead-letter queue. */
+/** Returns the queue that receives a destination's messages. `name` can also be a queue or dead-letter queue name. */
 export function queueOf({ queues, created, buses, topics }: ResourcePlan, name: string): string {
   const [, source] = Object.entries(queues).find(([one, queue]) => `${one}-dead-letters` === name && created.has(queue)) ?? []
   if (source !== undefined && !Object.hasOwn(queues, name)) return deadLettersOf(source)
@@ -99,14 +99,16 @@ function localName(destination: string, arn: string | undefined, order?: 'fifo' 
   return order === 'fifo' ? `${resourceName(destination)}.fifo` : resourceName(destination)
 }
 
-/** SQS and SNS allow no period in a name. The hash keeps "a.b" apart from "a-b", and the result within 64 characters. */
+/** SQS and SNS names can't contain periods. A hash distinguishes "a.b" from "a-b", and truncation keeps it to 64 characters. */
 function resourceName(destination: string): string {
   if (!destination.includes('.')) return destination
   const hash = createHash('sha256').update(destination).digest('hex').slice(0, 6)
   return `${destination.replaceAll('.', '-').slice(0, 57)}-${hash}`
 }
 
-/** Names without a period may share a variable, because configurations that have such names must keep working. */
+/**
+ * Rejects names that map to the same variable. Only names with a period are checked so that existing configurations keep working.
+ */
 function refuseSharedVariables(prefix: string, names: readonly string[]): void {
   for (const name of names.filter((one) => one.includes('.'))) {
     const suffix = variableSuffix(name)

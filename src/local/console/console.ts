@@ -11,11 +11,11 @@ export interface LocalConsole {
   stop(): Promise<void>
 }
 
-/** `outbox console --write` on the stack's own outbox, for whoever is on this machine. */
+/** Serves the equivalent of `outbox console --write` for the stack's outbox to anyone on this machine. */
 export function createLocalConsole(stack: LocalStackDescription, afterChange?: ConsoleContext['afterChange']): LocalConsole {
   const { database: databaseName, schema } = stack
   const database = openDatabase(databaseOptionsOf(stack))
-  // as the local STS names the user of the commands
+  // Use the same identity that the local STS reports for CLI commands.
   const actor = 'arn:aws:iam::000000000000:user/local'
   const outbox: ConsoleContext = { database, databaseName, schema, actor, mayWrite: true, afterChange }
   return {

@@ -31,9 +31,9 @@ export interface LocalConsumer {
 }
 
 const TIMEOUT_MS = 30_000
-/** A long poll would outlive a process that is reloaded, and take a message that nobody handles. */
+/** Use short polling because a long poll would outlive a reloaded process and receive a message that's never handled. */
 const POLL_MS = 200
-/** The handler's messages stay hidden only while its process renews this, so they return soon after a crash. */
+/** The visibility timeout is short and renewed while the handler runs so that messages reappear soon after a crash. */
 const VISIBILITY_SECONDS = 3
 
 const running = new Set<LocalConsumer>()
@@ -90,7 +90,10 @@ function checkOptions(options: LocalConsumerOptions): void {
     refuse('batchSize', `is ${show(batchSize)}, but must be an integer from 1 to 10`)
 }
 
-/** A watcher reloads with SIGTERM. If that interrupted a handler, the Data API would keep its transaction for three minutes. */
+/**
+ * Finishes the current batches when a file watcher sends SIGTERM to reload. Interrupting a handler would leave its Data API
+ * transaction open for three minutes.
+ */
 function finishBatches(): void {
   const endsProcess = process.listenerCount('SIGTERM') === 1
   void Promise.all([...running].map((consumer) => consumer.stop())).then(
@@ -98,12 +101,12 @@ function finishBatches(): void {
   )
 }
 
-/** Returns the number of messages. */
+/** Receives and processes one batch. Returns the number of messages received. */
 async function handleBatch(queue: ConsumerQueue, options: LocalConsumerOptions): Promise<number> {
   const { sqs, url: QueueUrl } = queue
   const { Messages = [] } = await sqs.receiveMessage({
     QueueUrl,
-    // In a FIFO batch, the messages behind a failing one use up their attempts with it.
+    // Default to 1 on FIFO queues, where a failing message also uses up the attempts of later messages in its batch.
     MaxNumberOfMessages: options.batchSize ?? (QueueUrl.endsWith('.fifo') ? 1 : 10),
     VisibilityTimeout: VISIBILITY_SECONDS,
     MessageSystemAttributeNames: ['All'],

@@ -17,12 +17,12 @@ export interface LocalState {
   readonly relays: readonly {
     /** The relay's name, for `invokeRelay`. */
     readonly name: string
-    /** The id of the process, for `signalRelay`. */
+    /** The process ID, for `signalRelay`. */
     readonly pid: number
-    /** The number of invocations that the process has begun. */
+    /** The number of invocations that the process has started. */
     readonly invocations: number
   }[]
-  /** There is one entry for each destination, and `''` stands for events without a route. */
+  /** One entry per destination. Unrouted events are listed under `''`. */
   readonly backlog: readonly Backlog[]
 }
 
@@ -32,7 +32,7 @@ export interface ControlledStack {
   state(): Promise<LocalState>
 }
 
-/** The control API: what lies under `/_local/`. */
+/** Handles requests to the control API under `/_local/`. */
 export async function control(stack: ControlledStack, request: ServiceRequest): Promise<ServiceResponse> {
   const path = request.path.split('?', 1)[0] ?? ''
   const route = `${request.method} ${path}`

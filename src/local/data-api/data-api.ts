@@ -14,11 +14,11 @@ import { createTransactions, type OpenTransaction } from './transactions.js'
 
 export interface DataApiOptions {
   readonly server: DatabaseServer
-  /** The cluster that this service serves. */
+  /** The only cluster ARN that the emulator accepts. */
   readonly resourceArn: string
   /** Returns a secret's current value, or undefined if there is no such secret. It is called for every request. */
   readonly readSecret: (secretArn: string) => Promise<string | undefined>
-  /** The limits default to those of AWS. */
+  /** Overrides for the AWS limits. */
   readonly limits?: Partial<DataApiLimits> | undefined
 }
 
@@ -27,8 +27,8 @@ export interface DataApi extends LocalService {
 }
 
 /**
- * Emulates the RDS Data API in front of a database server, with the answers that were recorded on AWS. Those are in
- * `test/rigs/data-api/facts.json`. It requires a signature but does not check it.
+ * Emulates the RDS Data API on top of a database server, matching the AWS responses recorded in `test/rigs/data-api/facts.json`.
+ * Requests must be signed, but the signature isn't verified.
  *
  * @example
  * const dataApi = createDataApi({ server, resourceArn, readSecret: (arn) => Promise.resolve(secrets[arn]) })
@@ -59,7 +59,7 @@ export function createDataApi(options: DataApiOptions): DataApi {
     cancel: (id) => backend.cancel(login, database, id),
   })
 
-  /** Runs a call in its transaction, or on a connection of its own. Without a name the database is the user's. */
+  /** Runs a call in its transaction, if any, or on a separate connection. The database name defaults to the user name. */
   const call = async <T>(
     request: ExecuteRequest | BatchRequest,
     start: (connection: Connection, login: DatabaseLogin, database: string) => Running<T>,
@@ -150,7 +150,7 @@ function checkRequest({ method, path, headers, body }: ServiceRequest, limits: D
     )
   }
   if (method !== 'POST' || !isPath(name)) throw new DataApiFault('UnknownOperationException', `${method} ${name}`)
-  // also keeps web pages out: a browser sends this header to another origin only if that one agrees first
+  // This also blocks web pages because browsers only send this header cross-origin after a successful CORS preflight.
   if (headers['authorization'] === undefined)
     throw new DataApiFault('MissingAuthenticationTokenException', 'Missing Authentication Token')
   const headerBytes = Object.entries(headers).reduce((sum, [header, value]) => sum + header.length + value.length + 4, 0)
@@ -178,7 +178,7 @@ async function encode(
   const { columns, rows, updatedRows } = result
   if (columns.length === 0) return `{${generatedFields(result)},"numberOfRecordsUpdated":${updatedRows}}`
   checkResult(columns, rows, limits)
-  // A statement that returns rows has no count, even if it is an INSERT with RETURNING.
+  // AWS reports 0 updated records for any statement that returns rows, even an INSERT with RETURNING.
   const members = ['"numberOfRecordsUpdated":0']
   if (request.formatRecordsAs === 'JSON') {
     members.push(`"formattedRecords":${JSON.stringify(formatRecords(columns, rows, request.resultSetOptions))}`)
@@ -189,7 +189,7 @@ async function encode(
   return `{${members.join(',')}}`
 }
 
-/** Runs one set after the other. The service reports no counts here. */
+/** Runs the parameter sets sequentially. The Data API doesn't report update counts for batches. */
 function startBatch(
   sets: readonly BoundStatement[],
   ms: number,
@@ -204,7 +204,7 @@ function startBatch(
   return running(runAll())
 }
 
-/** Runs a batch that names no transaction in one of its own. */
+/** Wraps a batch that has no transaction ID in a new transaction. */
 function atomic<T>(connection: Connection, start: () => Running<T>): Running<T> {
   const runAll = async () => {
     await connection.control('BEGIN')
@@ -218,7 +218,7 @@ function atomic<T>(connection: Connection, start: () => Running<T>): Running<T> 
 
 function answerError(error: unknown): ServiceResponse {
   if (error instanceof DataApiFault) return answerFault(error)
-  // This is a fault in our code or in the installation, so it is reported where a person will see it.
+  // Any other error is a bug or a broken installation. Emit a warning because the 500 response has no message.
   process.emitWarning(error instanceof Error ? error : String(error))
   return answerFault(new DataApiFault('InternalServerErrorException', ''))
 }

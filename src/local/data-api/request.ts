@@ -35,7 +35,7 @@ export function isPath(path: string): path is Path {
   return Object.hasOwn(REQUESTS, path)
 }
 
-/** @throws DataApiFault `ValidationException`, which names the member. */
+/** @throws DataApiFault `ValidationException` that identifies the invalid field. */
 export function parseRequest<P extends Path>(path: P, body: unknown): Request<P> {
   const parsed = REQUESTS[path].safeParse(body)
   if (parsed.success) {

@@ -10,12 +10,12 @@ export interface Running<T> {
 
 export interface StatementTimeout {
   readonly ms: number
-  /** `continue`: the caller is told, and the statement goes on. */
+  /** With `continue`, the caller gets a timeout error but the statement keeps running. */
   readonly then: 'cancel' | 'continue'
   readonly cancel: (id: number) => Promise<void>
 }
 
-/** Starts one statement; `finish` makes the answer of its result while the connection is still ours. */
+/** Starts a statement. `finish` converts the result to a response before the connection is released. */
 export function startStatement<T>(
   connection: Connection,
   statement: BoundStatement,
@@ -38,19 +38,19 @@ export function startStatement<T>(
       return await connection.run(statement)
     } catch (error) {
       if (!hasTimedOut) throw error
-      // The service lets PostgreSQL end the statement, and passes its words on.
+      // On AWS, PostgreSQL enforces the timeout, so return PostgreSQL's message.
       throw String(error).endsWith('SQLState: 57014') ? timedOut('canceling statement due to statement timeout') : timedOut()
     } finally {
       clearTimeout(timer)
     }
   }
   const complete = query().then(async (result) => finish(result))
-  // a cancel that is still on its way must not hit the connection's next statement
+  // Wait for any pending cancellation so that it can't hit the connection's next statement.
   const { answer, done } = running(complete, () => cancelled)
   return { answer: Promise.race([answer, patience]), done }
 }
 
-/** A call that is answered when all is done, the clean-up included. */
+/** Wraps a call so that it only responds after both the work and its cleanup have finished. */
 export function running<T>(complete: Promise<T>, cleanUp?: () => Promise<void> | undefined): Running<T> {
   const outcome = complete.then(
     () => undefined,

@@ -12,7 +12,7 @@ export interface OpenTransaction {
 
 export interface Transactions {
   begin(connection: Connection, secretArn: string, database: string): Promise<string>
-  /** Refused while another call is in flight. After an SQL error, the transaction is as the database has left it. */
+  /** Fails if another call is in flight. A SQL error leaves the transaction in the state that the database put it in. */
   run<T>(call: TransactionCall, start: (connection: Connection, database: string) => Running<T>): Promise<T>
   finish(call: TransactionCall, how: 'COMMIT' | 'ROLLBACK'): Promise<void>
   list(): readonly OpenTransaction[]
@@ -36,7 +36,7 @@ interface Open {
 const notFound = (reason: string): DataApiFault =>
   new DataApiFault('TransactionNotFoundException', `INVALID_ARGUMENT: Transaction error: ${reason}`)
 
-/** The number of lost transactions whose own error is remembered. */
+/** How many terminated transactions to keep a specific error for. */
 const REMEMBERED = 1_000
 
 export function createTransactions(idleMs: number, engine: DatabaseServer['engine']): Transactions {
@@ -49,7 +49,7 @@ export function createTransactions(idleMs: number, engine: DatabaseServer['engin
     if (ending !== undefined) endings.set(transaction.id, ending)
     const [oldest] = endings.keys()
     if (endings.size > REMEMBERED && oldest !== undefined) endings.delete(oldest)
-    // closing the connection rolls back at once, whatever state it is in
+    // Closing the connection rolls back the transaction regardless of its state.
     transaction.connection.destroy()
   }
 
@@ -101,7 +101,7 @@ export function createTransactions(idleMs: number, engine: DatabaseServer['engin
           lose(transaction, new DataApiFault('InternalServerErrorException', ''))
         } else lose(transaction)
       })
-      // after a timeout that lets the statement continue, the transaction stays busy with it
+      // With `continueAfterTimeout`, the transaction remains busy after this response until the statement finishes.
       return answer
     },
     finish: async (call, how) => {
@@ -119,7 +119,7 @@ export function createTransactions(idleMs: number, engine: DatabaseServer['engin
   }
 }
 
-/** With 57P01 the server has closed the connection, and with class 08 it has broken. */
+/** Returns whether the transaction is still open after an error. 57P01 and class 08 mean that the connection was lost. */
 const isSurvived = (error: unknown): boolean =>
   error instanceof DataApiFault &&
   (error.fault === 'DatabaseErrorException' || error.fault === 'StatementTimeoutException') &&
@@ -127,7 +127,7 @@ const isSurvived = (error: unknown): boolean =>
 
 const ID = /^[\w+/]{126}==$/
 
-/** Generates an id that is as long as the service's, and contains `+`, `/` and `=` as often. */
+/** Generates an ID with the same length and special characters (`+`, `/` and `=`) as a real Data API transaction ID. */
 function newId(): string {
   return randomBytes(94).toString('base64')
 }

@@ -10,11 +10,11 @@ interface Message {
 }
 
 export interface Consumer {
-  /** When each order came first (`performance.now()`), by its id. */
+  /** When each order was first received (`performance.now()`), keyed by order ID. */
   readonly received: ReadonlyMap<number, number>
-  /** The newest message as it came, and when (`performance.now()`). */
+  /** Returns the latest message and when it was received (`performance.now()`). */
   last(): { readonly body: string; readonly atMs: number } | undefined
-  /** A message stays in the queue until its order has been recorded. */
+  /** Messages are deleted only after they're recorded, so an empty queue means that none is still being processed. */
   isQueueEmpty(): Promise<boolean>
   stop(): Promise<void>
 }
@@ -23,7 +23,7 @@ const receivers = 2
 /** The pause after a failed request. */
 const pauseMs = 250
 
-/** Another service: it receives from the queue, and notes the orders in the sequence in which they arrive. */
+/** Starts the demo's consumer, which polls the queue and records orders in the sequence they arrive. */
 export function startConsumer(queueUrl: string, database: PlainSql): Consumer {
   const stopping = new AbortController()
   const { signal } = stopping
@@ -31,14 +31,14 @@ export function startConsumer(queueUrl: string, database: PlainSql): Consumer {
   let last: ReturnType<Consumer['last']>
   let place = 0
 
-  // Node.js's own agent, like `fetch`, can send even a request for this machine to the proxy of HTTP_PROXY.
+  // Use a dedicated agent because the global agent and `fetch` can send even loopback requests through HTTP_PROXY.
   const agent = new Agent({ keepAlive: true })
   const sqs = async (operation: string, body: object): Promise<unknown> => {
     const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `AmazonSQS.${operation}` }
     const sent = request(queueUrl, { method: 'POST', headers, agent, signal }).end(
       JSON.stringify({ QueueUrl: queueUrl, ...body }),
     )
-    // Once the response has begun, reading it reports the error.
+    // Errors after the response has started are thrown when reading the body.
     sent.on('error', () => undefined)
     const [response] = (await once(sent, 'response')) as [IncomingMessage]
     return json(response)

@@ -10,15 +10,15 @@ import { createShop, type Shop } from './shop.js'
 import { killRelay, loseMessages, takeQueueDown } from './trouble.js'
 
 export interface DemoOptions extends Pick<DatabaseServerOptions, 'engine'> {
-  /** `lost-messages`: the queue confirms some messages and drops them, which the ledger must show. */
+  /** With `lost-messages`, the queue acknowledges some messages but drops them, to prove that the ledger detects losses. */
   readonly trouble: 'bad-day' | 'lost-messages'
-  /** The number of orders to commit. By default the shop sells until the trouble is over. */
+  /** The number of orders to commit. By default, the shop takes orders until the simulated failures are over. */
   readonly orders?: number | undefined
   /** How long the queue is down. The default is 5 seconds. */
   readonly outageSeconds?: number | undefined
-  /** Gets what a person reads. */
+  /** Called with the demo's user-facing output. */
   readonly say: (text: string) => void
-  /** Gets the logs of the relay and the services. */
+  /** Called with each log line from the relay and the emulated services. */
   readonly log: (line: string) => void
   /** Ends the demo early. */
   readonly stop: AbortSignal
@@ -26,7 +26,7 @@ export interface DemoOptions extends Pick<DatabaseServerOptions, 'engine'> {
 
 export interface DemoResult {
   readonly ledger: Ledger
-  /** A sentence for each promise that was broken. */
+  /** One message per violated delivery guarantee. */
   readonly broken: readonly string[]
 }
 
@@ -37,27 +37,27 @@ interface Scene extends DemoOptions {
   readonly consumer: Consumer
 }
 
-/** A lease ends after 6 s in place of 15, and no retry waits longer than 2 s in place of 60, because a person is watching. */
+/** To keep the demo short, leases expire after 6 s instead of 15 s, and retry delays are capped at 2 s instead of 60 s. */
 const config = {
   destinations: { orders: { type: 'sqs', create: { order: 'fifo' } } },
   relay: { leaseSeconds: 6, requestTimeoutMs: 1500, retryCapMs: 2000 },
 } as const
 
 const OUTAGE_SECONDS = 5
-/** The time before and after the outage, until the relay has been killed. */
+/** Roughly how long the scenario takes until the relay is killed, excluding the outage. */
 const AROUND_OUTAGE_SECONDS = 9
-/** The relay has to start its process first. */
+/** The timeout for the first order, which includes the relay's startup time. */
 const FIRST_ORDER_MS = 60_000
-/** What is confirmed, has not arrived so long after the last message, and is not in the queue either, is lost. */
+/** Once everything is delivered and the queue is empty, missing orders count as lost after this long without a message. */
 const QUIET_MS = 3_000
-/** What has not arrived by then is not coming. With a given number of orders, it counts from the last message. */
+/** The maximum wait for orders to arrive. If `orders` is specified, it's measured from the last message. */
 const ARRIVAL_MS = 60_000
 
 /**
- * Follows one order from its `INSERT` to the message that arrives. Then many customers order while things go wrong, and in the
- * end every order is counted. Leaves nothing behind, however it ends.
+ * Traces one order from its `INSERT` to the delivered message, then injects failures under load and accounts for every order.
+ * Always cleans up, even after an error.
  *
- * @returns undefined if `stop` came first
+ * @returns undefined if `stop` was aborted before the demo finished
  */
 export async function demo(options: DemoOptions): Promise<DemoResult | undefined> {
   const { stop } = options
@@ -67,7 +67,7 @@ export async function demo(options: DemoOptions): Promise<DemoResult | undefined
   try {
     return await run({ ...options, say })
   } catch (error) {
-    // Ctrl-C reaches every process, so after a stop it is the cause of the failure.
+    // Ctrl-C also signals the child processes, so errors are expected after a stop.
     if (stop.aborted) return undefined
     throw error
   }
@@ -97,7 +97,7 @@ async function run(options: DemoOptions): Promise<DemoResult | undefined> {
 
 async function play(scene: Scene): Promise<DemoResult | undefined> {
   const { trouble, say, stop, database, shop, orders, outageSeconds = OUTAGE_SECONDS } = scene
-  if (orders !== 1) await followOrder(scene) // the relay starts with this one
+  if (orders !== 1) await followOrder(scene) // Warm up the relay.
   const { sql, message, tookMs } = await followOrder(scene)
   say(`\nOne order. The shop sends this to its database:\n\n${indented(sql)}\n`)
   say(`${tookMs} ms after the COMMIT, another service receives this from SQS:\n\n${indented(message)}\n`)
@@ -134,7 +134,7 @@ async function countAloud(database: PlainSql, tell: (text: string) => void, unti
   }
 }
 
-/** Writes an order, and waits for its message. */
+/** Places an order and waits for its message. */
 async function followOrder({ shop, consumer, stop }: Scene) {
   const before = consumer.last()
   const sql = await shop.placeOrder()
@@ -153,7 +153,7 @@ async function followOrder({ shop, consumer, stop }: Scene) {
   }
 }
 
-/** The queue is down for a while, and later the relay dies. */
+/** Simulates an SQS outage followed by a relay crash. */
 async function haveBadDay(scene: Scene, tell: (text: string) => void): Promise<void> {
   const { stack, stop } = scene
   const wait = (seconds: number) => systemClock.sleep(seconds * 1000, stop)
@@ -169,11 +169,11 @@ async function haveBadDay(scene: Scene, tell: (text: string) => void): Promise<v
 
   await wait(2)
   const killed = performance.now()
-  // With a given number of orders, there may be none left to wait for.
+  // Don't wait if the number of orders is fixed because they may all be delivered already.
   const held = await killRelay(stack, scene.orders === undefined ? ARRIVAL_MS : 0, stop)
   tell(`The relay is killed with ${held} events in flight. The next one starts.`)
-  await arrival(scene, killed) // what it held
-  const { late, seconds } = await arrival(scene, killed) // and what the same customers have ordered since
+  await arrival(scene, killed) // Wait for the events that were in flight.
+  const { late, seconds } = await arrival(scene, killed) // Then wait for the orders queued behind them.
   tell(
     `They are received too. ${late} orders of the same customers were late, by ${seconds.toFixed(1)} s at most. Other customers were not affected.`,
   )
@@ -184,7 +184,7 @@ async function loseSome({ stack, stop }: Scene): Promise<void> {
   await systemClock.sleep(3_000, stop)
 }
 
-/** Waits until all orders have arrived that were written between `sinceMs` and now, or nothing more can come. */
+/** Waits until all orders written between `sinceMs` and now have arrived, or until no more are expected. */
 async function arrival({ database, shop, consumer, orders, stop }: Scene, sinceMs: number): Promise<Waits> {
   const startedMs = performance.now()
   for (;;) {
@@ -199,7 +199,7 @@ async function arrival({ database, shop, consumer, orders, stop }: Scene, sinceM
   }
 }
 
-/** The relay notes a delivery after the message has gone, so the last orders are received first. */
+/** Waits for the relay to record every delivery, which can happen after the consumer receives the message. */
 async function confirmation({ database, stop }: Scene): Promise<void> {
   const startedMs = performance.now()
   for (;;) {
@@ -212,7 +212,7 @@ async function confirmation({ database, stop }: Scene): Promise<void> {
 const indented = (text: string): string => text.replace(/^/gm, '  ')
 
 export interface Waits {
-  /** Orders that are not received yet. */
+  /** Orders that haven't been received yet. */
   readonly missing: number
   /** Orders that were received more than two seconds after they were written. */
   readonly late: number
@@ -220,7 +220,7 @@ export interface Waits {
   readonly seconds: number
 }
 
-/** How long the orders waited that were written between two moments (`performance.now()`). */
+/** Summarizes the latency of orders written between two `performance.now()` timestamps. */
 function readWaits(shop: Shop, consumer: Consumer, sinceMs: number, untilMs: number): Waits {
   const written = [...shop.written].filter(([, atMs]) => atMs >= sinceMs && atMs <= untilMs)
   const seconds = written.flatMap(([order, atMs]) => {

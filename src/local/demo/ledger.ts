@@ -1,15 +1,15 @@
 import type { PlainSql } from '../server/contract.js'
 
-/** What became of every order, counted from the rows of both services and of the outbox. */
+/** The outcome of all orders, computed from the shop, consumer and outbox tables. */
 export interface Ledger {
-  /** Orders whose transaction was committed; each has one event. */
+  /** Committed orders. Each has one event. */
   readonly written: number
   /** Events that the queue confirmed. */
   readonly delivered: number
-  /** Orders that the other service received. */
+  /** Orders that the consumer received. */
   readonly received: number
   readonly lost: number
-  /** Orders that were received after a later one of their customer. */
+  /** Orders received after a later order from the same customer. */
   readonly outOfOrder: number
   /** Orders that were received although they were rolled back. */
   readonly rolledBack: number
@@ -19,7 +19,7 @@ export interface Ledger {
   readonly failed: number
 }
 
-/** How far everybody is. */
+/** Counts the orders written, delivered and received so far. */
 export async function countOrders(database: PlainSql): Promise<Pick<Ledger, 'written' | 'delivered' | 'received'>> {
   return single(
     database,
@@ -43,7 +43,7 @@ export async function readLedger(database: PlainSql): Promise<Ledger> {
   return { ...(await countOrders(database)), ...checks }
 }
 
-/** Returns a sentence for each broken promise. The ledger balances if there is none. */
+/** Returns one message per violated delivery guarantee. */
 export function brokenPromises({ written, delivered, lost, outOfOrder, rolledBack }: Ledger): readonly string[] {
   return [
     written === 0 ? 'no order was written' : '',
@@ -54,7 +54,7 @@ export function brokenPromises({ written, delivered, lost, outOfOrder, rolledBac
   ].filter((sentence) => sentence !== '')
 }
 
-/** Formats the ledger for people, with the verdict at the end. */
+/** Formats the ledger for display, followed by the verdict. */
 export function ledgerText(ledger: Ledger): string {
   const broken = brokenPromises(ledger)
   const lines = [
@@ -73,7 +73,7 @@ export function ledgerText(ledger: Ledger): string {
   ].join('\n')
 }
 
-/** One row of numbers. */
+/** Runs a single-row query and converts its values to numbers. */
 async function single<Row extends Readonly<Record<keyof Row, number>>>(database: PlainSql, sql: string): Promise<Row> {
   const [row = {}] = await database.query<Record<string, unknown>>(sql)
   return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, Number(value)])) as Row

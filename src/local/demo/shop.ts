@@ -1,7 +1,7 @@
 import { systemClock } from '../../db/shared/system-clock.js'
 import type { PlainSql } from '../server/contract.js'
 
-/** What the shop writes, and what another service received. No order is unique there: one that comes twice must be seen. */
+/** The shop and consumer tables. `received.order_id` isn't unique so that duplicates can be counted. */
 const tables = `
   CREATE SCHEMA shop;
   CREATE TABLE shop.orders (id integer PRIMARY KEY, customer integer NOT NULL);
@@ -9,12 +9,12 @@ const tables = `
 `
 const writers = 4
 const customersEach = 50
-/** Pause of a writer between two orders: 60 orders a second in all, or as many as the machine can write. */
+/** Each writer's delay between orders, for a total of up to about 60 orders per second. */
 const usualPauseMs = 60
-/** One order in so many is rolled back, together with its event. */
+/** How often to add an order that's rolled back along with its event. */
 const rollBackEvery = 20
 
-/** A total number of orders, spread evenly over some seconds if the machine is fast enough. */
+/** A fixed number of orders, spread evenly over `seconds` if the machine can keep up. */
 interface Quota {
   readonly orders: number
   readonly seconds: number
@@ -22,13 +22,13 @@ interface Quota {
 }
 
 export interface Shop {
-  /** When each order was committed (`performance.now()`), by its id. */
+  /** When each order was committed (`performance.now()`), keyed by order ID. */
   readonly written: ReadonlyMap<number, number>
   /** Writes one order and its event; returns the SQL as it was sent. */
   placeOrder(): Promise<string>
-  /** Lets many customers order at the same time. Resolves when the quota is reached or the shop closes. */
+  /** Starts placing orders concurrently. Resolves when the quota is reached or the shop closes. */
   open(quota?: Quota): Promise<unknown>
-  /** Resolves when the last order is written. Throws if one could not be. */
+  /** Stops placing orders and waits for pending writes. Throws if a write failed. */
   close(): Promise<void>
 }
 
@@ -48,7 +48,7 @@ export async function createShop(database: PlainSql): Promise<Shop> {
     if (end === 'COMMIT') written.set(id, performance.now())
     return sql
   }
-  /** Each writer has customers of its own, so a customer's orders are committed in the order of their ids. */
+  /** Writers don't share customers, so each customer's orders commit in ID order. */
   const sell = async (writer: number, pauseMs: number, until: AbortSignal): Promise<void> => {
     for (let count = 1; remaining > 0 && !until.aborted; count++) {
       remaining -= 1
@@ -67,7 +67,7 @@ export async function createShop(database: PlainSql): Promise<Shop> {
       const pauseMs = quota === undefined ? usualPauseMs : (quota.seconds * 1000 * writers) / quota.orders
       const until = quota === undefined ? closing.signal : AbortSignal.any([closing.signal, quota.stop])
       selling = Promise.all(Array.from({ length: writers }, (_, writer) => sell(writer, pauseMs, until)))
-      return selling.catch(() => closing.abort()) // close() tells why
+      return selling.catch(() => closing.abort()) // close() rethrows the error.
     },
     async close() {
       closing.abort()

@@ -5,7 +5,7 @@ import type { LocalStack } from '../stack.js'
 
 const operation = { service: 'sqs', operation: 'SendMessageBatch', rate: 1 } as const
 
-/** From now on the queue refuses every message, until `stack.faults.clear()`. */
+/** Makes the relay's sends to SQS fail until `stack.faults.clear()` is called. */
 export function takeQueueDown(stack: LocalStack): void {
   stack.faults.set({ seed: 1, rules: [{ ...operation, fault: { kind: 'error', name: 'ServiceUnavailable', status: 503 } }] })
 }
@@ -16,13 +16,14 @@ export function loseMessages(stack: LocalStack): void {
 }
 
 /**
- * Kills the relay while it holds events, and starts the next one, which in an account runs already. Returns how many it held.
+ * Kills the relay while it has events in flight and starts a replacement, which would already be running on AWS. Returns the
+ * number of events that were in flight.
  *
  * @param patienceMs - How much longer to wait if the relay has not sent anything yet.
  */
 export async function killRelay(stack: LocalStack, patienceMs: number, stop: AbortSignal): Promise<number> {
   const { relays } = await stack.state()
-  // The queue is slowed down, or the relay would settle everything before the signal reaches it.
+  // Slow down the queue so that the relay can't settle its events before it's killed.
   stack.faults.set({ seed: 1, rules: [{ ...operation, fault: { kind: 'latency', ms: 1_000 } }] })
   await systemClock.sleep(400, stop)
   const giveUpAtMs = performance.now() + patienceMs
@@ -30,7 +31,7 @@ export async function killRelay(stack: LocalStack, patienceMs: number, stop: Abo
     await systemClock.sleep(20, stop)
   for (const { pid } of relays) stack.signalRelay(pid, 'SIGKILL')
   stack.faults.clear()
-  await systemClock.sleep(200, stop) // what it had asked of the database is done by then
+  await systemClock.sleep(200, stop) // Let the killed relay's database calls finish.
   const queued = await withDataApi(stack.description, (database) => countQueued(database, 'outbox', {}))
   if (!stop.aborted) void stack.invokeRelay('relay-1')
   return queued.reduce((sum, { held }) => sum + held, 0)

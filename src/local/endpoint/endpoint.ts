@@ -13,18 +13,18 @@ export interface Endpoint {
   /** `http://127.0.0.1:PORT` */
   readonly url: string
   readonly port: number
-  /** Ends all connections at once. */
+  /** Stops listening and closes all connections immediately. */
   stop(): Promise<void>
 }
 
 /**
- * Listens on 127.0.0.1 and hands each request, read whole, to `handle`.
+ * Listens on 127.0.0.1 and passes each fully buffered request to `handle`.
  *
- * @throws ConfigurationError if the port is taken.
+ * @throws ConfigurationError if the port is in use.
  */
 export async function startEndpoint(port: number, handle: (request: ServiceRequest) => Promise<Reply>): Promise<Endpoint> {
   const server = createServer((incoming, outgoing) => void serve(incoming, outgoing, handle))
-  // longer than any SDK keeps an idle connection: the default of 5 s ends connections that a client is about to use again
+  // Outlast the SDKs' idle timeouts. The default of 5 s can close a connection just as a client reuses it.
   server.keepAliveTimeout = 120_000
 
   await new Promise<void>((resolve, reject) => {
@@ -57,8 +57,8 @@ async function serve(
   handle: (request: ServiceRequest) => Promise<Reply>,
 ): Promise<void> {
   try {
-    // Browsers send this header with every cross-origin request that a page could make, and no SDK does. A page must not reach
-    // the database, and the console checks the origin itself.
+    // Keep web pages away from the database. Browsers send this header on cross-origin requests, but SDKs never do. The console
+    // is exempt because it validates the origin itself.
     if (incoming.headers.origin !== undefined && !isConsole(incoming.url ?? '')) {
       answer(outgoing, 403, { message: 'requests of web pages (with an Origin header) are refused' })
       return

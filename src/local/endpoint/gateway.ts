@@ -4,13 +4,13 @@ import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/se
 import { codecOf, entriesOf } from '../protocol/entries.js'
 import { type ServiceCall, type ServiceName, errorAnswer, identify } from '../protocol/service-call.js'
 
-/** A connection either gets a response or is cut. */
+/** A response, or `cut` to reset the connection without responding. */
 export type Reply = ServiceResponse | 'cut'
 
 /** The entry point to all services. It identifies the service of each request, counts the calls and injects faults. */
 export interface Gateway {
   handle(request: ServiceRequest): Promise<Reply>
-  /** Calls so far by `service.Operation`, refused ones included. */
+  /** Returns the number of calls per `service.Operation`, including rejected calls. */
   calls(): Readonly<Record<string, number>>
 }
 
@@ -28,7 +28,7 @@ export interface Exchange {
   readonly answered: boolean
 }
 
-/** @param onExchange - is called for each request that carried messages, just before its response is sent. It is optional. */
+/** @param onExchange - Called for each request that contains messages, just before the response is sent. */
 export function createGateway(
   services: Readonly<Record<ServiceName, LocalService>>,
   faults: Faults,

@@ -22,17 +22,16 @@ export interface Bus {
   readonly rules: Map<string, Rule>
 }
 
-/** A bus without rules; `default` is the one every account has. */
 export function newBus(name: string): Bus {
   return { name, arn: `arn:aws:events:${REGION}:${ACCOUNT}:event-bus/${name}`, rules: new Map() }
 }
 
-/** A function of the local stack, without version or alias. */
+/** Returns whether the ARN refers to a local function, without a version or alias. */
 export function isFunctionArn(arn: string): boolean {
   return new RegExp(`^arn:aws:lambda:${REGION}:${ACCOUNT}:function:[A-Za-z0-9_-]+$`).test(arn)
 }
 
-/** The ARN of a rule; on the default bus it does not name the bus. */
+/** Builds a rule ARN. Rules on the default bus omit the bus name. */
 export function ruleArn(bus: Bus, name: string): string {
   return `arn:aws:events:${REGION}:${ACCOUNT}:rule/${bus.name === 'default' ? '' : `${bus.name}/`}${name}`
 }

@@ -12,7 +12,7 @@ export interface EntryProblem {
   readonly message: string
 }
 
-/** Why EventBridge would refuse this entry; undefined if it would not. */
+/** Returns the reason EventBridge would reject this entry, or undefined if it's valid. */
 export function entryProblem(entry: Readonly<Record<string, unknown>>): EntryProblem | undefined {
   const invalid = (message: string) => ({ code: 'InvalidArgument', message })
   for (const field of ['Source', 'DetailType', 'Detail']) {
@@ -44,7 +44,7 @@ export function entryProblem(entry: Readonly<Record<string, unknown>>): EntryPro
   return malformed === undefined ? undefined : { code: 'MalformedDetail', message: malformed }
 }
 
-/** Bytes of one entry by EventBridge's formula: 14 for a time, and the UTF-8 of its texts. */
+/** Calculates an entry's size like EventBridge does: the UTF-8 length of its strings, plus 14 bytes if `Time` is set. */
 export function entryBytes(entry: Readonly<Record<string, unknown>>): number {
   const resources: unknown[] = Array.isArray(entry['Resources']) ? entry['Resources'] : []
   const texts = [entry['Source'], entry['DetailType'], entry['Detail'], ...resources]
@@ -62,7 +62,7 @@ function detailProblem(detail: string): string | undefined {
   return tokenProblem(detail)
 }
 
-/** Depth and integers are read from the text: JSON.parse would have rounded a large integer already. */
+/** Checks nesting depth and integer range in the raw text because JSON.parse rounds large integers. */
 function tokenProblem(json: string): string | undefined {
   let depth = 0
   for (const { 0: token, index } of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{[]|[}\]]|-?\d[\d.eE+-]*/g)) {
@@ -76,7 +76,7 @@ function tokenProblem(json: string): string | undefined {
 }
 
 function isBeyondInt64(digits: string): boolean {
-  // 19 digits at most in 64 bits: shorter ones need no BigInt
+  // Integers with fewer than 19 digits always fit, so skip the BigInt conversion.
   if (digits.length < 19) return false
   const value = BigInt(digits)
   return value > INT64_MAX || value < -INT64_MAX - 1n

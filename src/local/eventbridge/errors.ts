@@ -1,6 +1,6 @@
 import { ServiceError } from '../shared/service.js'
 
-/** An event pattern that EventBridge would not take. */
+/** Thrown for an event pattern that EventBridge would reject. */
 export class PatternError extends Error {}
 
 export { ServiceError }

@@ -7,15 +7,15 @@ import { OPERATIONS } from './operations.js'
 import { type Deliver, putEvents } from './put-events.js'
 import { ServiceError } from './errors.js'
 
-/** EventBridge ("Classic") as far as an outbox needs it: buses, rules, targets, and every check of `PutEvents`. */
+/** Emulates the parts of classic EventBridge that an outbox uses: buses, rules, targets and `PutEvents` validation. */
 export interface EventBridge extends LocalService {
   /** Creates the bus if it doesn't exist, and adds a rule that sends every event to a queue. */
   createBus(name: string, targetQueueArn: string): void
-  /** Creates a rule with one target, on a bus that is there. */
+  /** Creates a rule with one target on an existing bus. */
   createRule(bus: string, name: string, eventPattern: object, targetArn: string): void
 }
 
-/** `log` is told what a target refused: on AWS that goes to the rule's dead-letter queue, or nowhere. */
+/** Failed deliveries to targets are reported to `log`. AWS would send them to a dead-letter queue or drop them. */
 export function createEventBridge(sqs: Pick<Sqs, 'deliver'>, invoke: InvokeFunction, log: (line: string) => void): EventBridge {
   const buses = new Map<string, Bus>([['default', newBus('default')]])
 

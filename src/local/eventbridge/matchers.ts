@@ -2,7 +2,7 @@ import { BlockList, isIPv6 } from 'node:net'
 import { isObject } from '../protocol/service-call.js'
 import { PatternError } from './errors.js'
 
-/** Whether a value of the event fits; undefined stands for a field that is not there. */
+/** Returns whether an event value matches. A missing field is passed as undefined. */
 export type Matcher = (value: unknown) => boolean
 
 /** Compiles one element of a pattern's list: a value, or an object with one operator. */
@@ -75,7 +75,7 @@ function numeric(operand: unknown, path: string): Matcher {
 
 function wildcard(glob: string, path: string): RegExp {
   if (glob.includes('**')) throw new PatternError(`${path}: consecutive wildcard characters`)
-  // `\*` is an asterisk, `\\` a backslash
+  // `\*` matches a literal asterisk, and `\\` matches a literal backslash.
   const source = glob.replace(/\\[*\\]|[.*+?^${}()|[\]\\]/g, (part) =>
     part === '*' ? '[^]*' : part.length === 2 ? part : `\\${part}`,
   )

@@ -8,10 +8,10 @@ type Operation = (buses: Map<string, Bus>, body: Body) => unknown
 
 const NAME = /^[A-Za-z0-9._-]{1,64}$/
 const BUS_NAME = /^[A-Za-z0-9._-]{1,256}$/
-/** EventBridge allows five targets a rule. */
+/** EventBridge allows five targets per rule. */
 const MAX_TARGETS = 5
 
-/** Everything but `PutEvents`: what SDK clients need to make and look at buses, rules and targets. */
+/** The operations for managing buses, rules and targets. `PutEvents` is handled separately. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   CreateEventBus(buses, body) {
     const name = text(body['Name'])

@@ -6,7 +6,7 @@ import { PatternError } from './errors.js'
  * Compiles an EventBridge event pattern: exact values, prefix, suffix, equals-ignore-case, wildcard, anything-but, numeric,
  * exists, cidr and `$or`. Lists in the event match if one of their elements does.
  *
- * @throws PatternError if EventBridge would not take the pattern.
+ * @throws PatternError if EventBridge would reject the pattern.
  * @example
  * const matches = compilePattern('{"detail-type":[{"prefix":"Order"}]}')
  * matches({ 'detail-type': 'OrderCreated' }) // true
@@ -32,7 +32,7 @@ function compileObject(pattern: Readonly<Record<string, unknown>>, path: string)
     return (value) => test(isObject(value) ? value[name] : undefined)
   })
   const matches: Matcher = (value) =>
-    // a list of objects: one of them must fit as a whole
+    // For an array of objects, a single element must match all fields.
     Array.isArray(value) ? value.some((element) => matches(element)) : tests.every((test) => test(value))
   return matches
 }

@@ -10,7 +10,7 @@ type EventEntry = Readonly<Record<string, unknown>>
 /** Sends one matched event to one target. */
 export type Deliver = (target: Target, envelope: string) => Promise<void>
 
-/** `PutEvents`: one result per entry, by index; whole-request errors are thrown. */
+/** Handles `PutEvents`. Returns one result per entry, in order, and throws if the whole request is invalid. */
 export async function putEvents(body: EventEntry, buses: ReadonlyMap<string, Bus>, deliver: Deliver): Promise<PutEventsAnswer> {
   const list = body['Entries']
   if (!Array.isArray(list) || list.length === 0) throw validation("Value at 'entries' must have at least 1 member")
@@ -33,7 +33,7 @@ export async function putEvents(body: EventEntry, buses: ReadonlyMap<string, Bus
   return { FailedEntryCount: results.filter((result) => 'ErrorCode' in result).length, Entries: results }
 }
 
-/** As AWS does, a bus that does not exist takes events, and nobody ever sees them. */
+/** Delivers a valid entry to matching targets. As on AWS, events sent to a nonexistent bus are accepted and silently dropped. */
 async function accept(entry: EventEntry, buses: ReadonlyMap<string, Bus>, deliver: Deliver): Promise<{ EventId: string }> {
   const id = randomUUID()
   const bus = buses.get(nameOf(entry['EventBusName'] ?? 'default'))
@@ -52,7 +52,7 @@ async function accept(entry: EventEntry, buses: ReadonlyMap<string, Bus>, delive
   }
   const detail = text(entry['Detail'])
   const event: unknown = { ...head, detail: JSON.parse(detail) as unknown }
-  // the detail is put in as it came: parsed and written again it could lose digits
+  // Insert the detail verbatim because a JSON round trip could lose numeric precision.
   const envelope = `${JSON.stringify(head).slice(0, -1)},"detail":${detail}}`
   const targets = [...bus.rules.values()]
     .filter((rule) => rule.enabled && rule.matches(event))

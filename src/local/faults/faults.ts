@@ -2,23 +2,23 @@ import type { Decision, Decisions, Entry } from '../protocol/entry-codec.js'
 import type { ServiceFault, ServiceName } from '../protocol/service-call.js'
 import { type Fault, type FaultReport, type FaultRule, type FaultSetting, ENTRY_FAULTS, faultsSchema } from './rules.js'
 
-/** What the rules look at. */
+/** The parts of a request that fault rules match against. */
 export interface FaultSubject {
   readonly service: ServiceName
   readonly operation: string
   readonly entries: readonly Entry[]
-  /** Which entries may be taken out: none, the single one (which cannot be missing from an answer), or any. */
+  /** How many messages the operation carries. Entry faults need at least one, and `entry-missing` only applies to batches. */
   readonly takes: 'none' | 'single' | 'batch'
 }
 
-/** What happens to one request. */
+/** The faults to apply to one request. */
 export interface FaultPlan {
-  /** The delay that comes before anything else. */
+  /** The delay to add before handling the request. */
   readonly latencyMs: number
-  /** The request has no effect: it is answered with this error, or its connection is reset. */
+  /** If set, the request isn't processed. The caller gets this error or a connection reset. */
   readonly refusal: ServiceFault | 'reset' | undefined
   readonly decisions: Decisions
-  /** The request has its effect, and its answer is lost. */
+  /** Whether to process the request but drop its response. */
   readonly dropReply: boolean
 }
 
@@ -26,7 +26,7 @@ interface ActiveRule {
   readonly rule: FaultRule
   readonly random: () => number
   hits: number
-  /** The time at which the database is awake again, for a `resuming` rule. */
+  /** When the database finishes resuming, for a `resuming` rule. */
   awakeAtMs: number | undefined
 }
 
@@ -41,14 +41,14 @@ const THROTTLES: Readonly<Record<ServiceName, { readonly name: string; readonly 
   scheduler: { name: 'ThrottlingException', status: 429 },
 }
 
-/** The fault rules in force, and what they make of each request. */
+/** Holds the active fault rules and evaluates them for each request. */
 export class Faults {
   #seed = 1
   #rules: readonly ActiveRule[] = []
   readonly #resourceOf: (destination: string) => string
   readonly #nowMs: () => number
 
-  /** `resourceOf`: the queue, topic or bus behind a destination's name; any other name as it is. */
+  /** `resourceOf` resolves a destination name to its queue, topic or bus, and returns other names unchanged. */
   constructor(resourceOf: (destination: string) => string = (name) => name, nowMs: () => number = () => performance.now()) {
     this.#resourceOf = resourceOf
     this.#nowMs = nowMs
@@ -64,11 +64,11 @@ export class Faults {
   set(setting: FaultSetting): void {
     const { seed, rules } = faultsSchema.parse(setting)
     this.#seed = seed
-    // Each rule has its own random generator, so that one rule does not affect another.
+    // Use one random generator per rule so that rules don't affect each other.
     this.#rules = rules.map((rule, index) => ({ rule, random: seededRandom(seed + index * 7919), hits: 0, awakeAtMs: undefined }))
   }
 
-  /** Returns the rules in force, with their hits. */
+  /** Returns the active rules with their hit counts. */
   get(): FaultReport {
     return { seed: this.#seed, rules: this.#rules.map(({ rule, hits }) => ({ ...rule, hits })) }
   }
@@ -78,7 +78,7 @@ export class Faults {
     this.#rules = []
   }
 
-  /** What happens to this request: rules in order, faults of the request before faults of its entries. */
+  /** Evaluates the rules for a request in order. Request-level faults are applied before entry-level faults. */
   plan(subject: FaultSubject): FaultPlan {
     const active = this.#rules.filter(
       ({ rule }) => rule.service === subject.service && (rule.operation ?? subject.operation) === subject.operation,
@@ -119,7 +119,8 @@ export class Faults {
   }
 
   /**
-   * The first matching request wakes the database, and all are refused until it is awake. It pauses `times` times (default 1).
+   * Returns whether the database is still resuming. The first matching request starts the resume. The database pauses `times`
+   * times (default 1).
    */
   #isResuming(state: ActiveRule, seconds: number): boolean {
     if (state.awakeAtMs === undefined) {

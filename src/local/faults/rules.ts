@@ -25,7 +25,7 @@ const fault = z.discriminatedUnion('kind', [
 
 export type Fault = z.infer<typeof fault>
 
-/** These faults affect single messages of a request. The others affect the whole request. */
+/** Faults that affect individual messages instead of the whole request. */
 export const ENTRY_FAULTS: readonly Fault['kind'][] = ['entry-error', 'entry-missing', 'swallow']
 
 const rule = z
@@ -57,7 +57,7 @@ const rule = z
 
 /** The body of `PUT /_local/faults`. */
 export const faultsSchema = z.strictObject({
-  /** The seed of the random numbers that decide `rate`. */
+  /** The random seed used to apply `rate`. */
   seed: z.number().int().min(0).max(4_294_967_295).default(1),
   rules: z.array(rule),
 })
@@ -67,8 +67,8 @@ export type FaultRule = z.output<typeof rule>
 export type FaultSetting = z.input<typeof faultsSchema>
 /** The faults that the local stack injects. */
 export type FaultReport = {
-  /** The seed of the random numbers that decide `rate`. */
+  /** The random seed used to apply `rate`. */
   readonly seed: number
-  /** Each rule, with the number of times that it has applied. */
+  /** The rules, with their hit counts. */
   readonly rules: readonly (FaultRule & { readonly hits: number })[]
 }

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto'
 import { devNull } from 'node:os'
 import { REGION } from '../protocol/service-call.js'
 
-/** The memory in megabytes that the stack gives its functions. */
+/** The memory size reported to local functions. */
 const MEMORY_MB = 256
 
-/** What Lambda itself puts into a function's environment, with the local endpoint for every AWS service. */
+/** Returns the environment variables that Lambda sets, with all AWS services pointed to the local endpoint. */
 export function lambdaEnvironment(functionName: string, endpointUrl: string): Record<string, string> {
   return {
     PATH: process.env['PATH'] ?? '/usr/bin:/bin',
@@ -15,7 +15,7 @@ export function lambdaEnvironment(functionName: string, endpointUrl: string): Re
     AWS_DEFAULT_REGION: REGION,
     AWS_ACCESS_KEY_ID: 'local',
     AWS_SECRET_ACCESS_KEY: 'local',
-    // nothing of this computer's own AWS configuration may reach a function
+    // Isolate functions from the developer's AWS configuration.
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,
     AWS_EC2_METADATA_DISABLED: 'true',
@@ -25,7 +25,7 @@ export function lambdaEnvironment(functionName: string, endpointUrl: string): Re
     AWS_LAMBDA_LOG_GROUP_NAME: `/aws/lambda/${functionName}`,
     AWS_LAMBDA_LOG_STREAM_NAME: `local/[$LATEST]${randomUUID().replaceAll('-', '')}`,
     AWS_EXECUTION_ENV: 'AWS_Lambda_nodejs24.x',
-    // the runtime of the account is newer than this computer's may be
+    // The SDK's warning is irrelevant because the local Node.js version may be older than the deployed runtime.
     AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     _HANDLER: 'index.handler',
   }

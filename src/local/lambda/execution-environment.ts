@@ -7,12 +7,12 @@ export interface FunctionDefinition {
   readonly name: string
   /** The bundle that exports `handler`. */
   readonly modulePath: string
-  /** The process that loads it: dist/local/lambda-host.mjs. */
+  /** The script that loads the bundle: dist/local/lambda-host.mjs. */
   readonly hostPath: string
   readonly environment: Readonly<Record<string, string>>
   /** An invocation is killed after this timeout. */
   readonly timeoutSeconds: number
-  /** Turns off V8's optimising compiler, which costs more than it saves in a function that does little work. */
+  /** Disables V8's optimizing compiler, which costs more than it saves in a function that does little work. */
   readonly isShortLived?: boolean
 }
 
@@ -41,7 +41,7 @@ interface Running {
   finish: (error: FunctionError | undefined) => void
 }
 
-/** One process of a function, as Lambda has them: it serves one invocation at a time, and dies with one that is too long. */
+/** Emulates a Lambda execution environment: a process that handles one invocation at a time and is killed on timeout. */
 export class ExecutionEnvironment {
   readonly #definition: FunctionDefinition
   readonly #child: ChildProcess
@@ -53,7 +53,7 @@ export class ExecutionEnvironment {
   #isDoomed = false
   #invocations = 0
 
-  /** Starts the process. `onLine` gets every line that it writes. */
+  /** Starts the process and passes each line of its output to `onLine`. */
   constructor(definition: FunctionDefinition, onLine: (line: string) => void) {
     this.#definition = definition
     this.#onLine = onLine
@@ -80,7 +80,7 @@ export class ExecutionEnvironment {
     return this.#child.pid ?? 0
   }
 
-  /** How many invocations this process has begun. */
+  /** The number of invocations that this process has started. */
   get invocations(): number {
     return this.#invocations
   }
@@ -93,7 +93,7 @@ export class ExecutionEnvironment {
     return this.isAlive && this.#running === undefined
   }
 
-  /** Runs one invocation. Never throws: whatever goes wrong is in the result, as Lambda has it. */
+  /** Runs one invocation. Like Lambda, reports errors in the result instead of throwing. */
   async invoke(event: unknown): Promise<InvocationResult> {
     const requestId = randomUUID()
     const begunAt = performance.now()
@@ -115,7 +115,7 @@ export class ExecutionEnvironment {
     return { requestId, ...outcome, logs, durationMs: Math.round(performance.now() - begunAt) }
   }
 
-  /** A process that is killed gets no further invocation; one that is stopped still counts as alive. */
+  /** After SIGKILL, the process isn't invoked again. A suspended process still counts as alive. */
   signal(signal: NodeJS.Signals): void {
     this.#isDoomed ||= signal === 'SIGKILL'
     this.#child.kill(signal)
@@ -146,7 +146,7 @@ export class ExecutionEnvironment {
       finish(error)
     }
     const message: InvokeMessage = { requestId: running.requestId, event, timeoutMs: timeoutSeconds * 1000 }
-    // If the process has already ended, its exit reports that.
+    // Ignore send errors. If the process has exited, the `close` listener fails the invocation.
     this.#child.send(message, () => undefined)
   }
 

@@ -2,7 +2,7 @@
 export interface InvokeMessage {
   readonly requestId: string
   readonly event: unknown
-  /** The process is killed after this time. It is a duration, because a test may have faked the date of the stack's process. */
+  /** The invocation timeout. It's a duration instead of a deadline because tests may fake the clock in the stack's process. */
   readonly timeoutMs: number
 }
 
@@ -20,11 +20,11 @@ export type HostMessage =
   | { readonly kind: 'returned'; readonly requestId: string; readonly value: string }
   | { readonly kind: 'failed'; readonly requestId: string | null; readonly error: FunctionError }
 
-/** The last line that an invocation writes to stdout: by then all its lines have been read. */
+/** The marker that ends an invocation's stdout. Once the stack reads it, all earlier lines have been read. */
 export const endLine = (requestId: string) => `END RequestId: ${requestId}`
 
-// Operating systems limit the length of one environment variable, and a long list of routes exceeds that. Such a value reaches a
-// function's process in pieces: NAME, NAME__1, NAME__2 and so on.
+// A long list of routes can exceed the operating system's size limit for an environment variable, so long values are passed to
+// the function's process in pieces: NAME, NAME__1, NAME__2 and so on.
 
 /** 16,000 characters stay below Linux's limit of 128 KiB. */
 const PIECE = /.{1,16000}/gsu

@@ -2,7 +2,7 @@ import { ACCOUNT, REGION } from '../protocol/service-call.js'
 import { ExecutionEnvironment, type FunctionDefinition, type InvocationResult } from './execution-environment.js'
 import type { FunctionError } from './host-protocol.js'
 
-/** A function as Lambda runs it: an invocation gets an idle process if there is one, else a new one. */
+/** Emulates a Lambda function. Each invocation reuses an idle process or starts a new one. */
 export class LocalFunction {
   readonly name: string
   readonly #definition: FunctionDefinition
@@ -11,14 +11,14 @@ export class LocalFunction {
   readonly #killed = new WeakSet<ExecutionEnvironment>()
   #isStopped = false
 
-  /** `log` gets every line that a process of it writes, after the function's name. */
+  /** `log` receives each line of output, prefixed with the function name. */
   constructor(definition: FunctionDefinition, log: (line: string) => void) {
     this.name = definition.name
     this.#definition = definition
     this.#log = log
   }
 
-  /** Its living processes, oldest first. */
+  /** The function's running processes, oldest first. */
   get processes(): readonly ExecutionEnvironment[] {
     return [...this.#environments].filter((environment) => environment.isAlive)
   }
@@ -28,12 +28,15 @@ export class LocalFunction {
     return this.#run(event)
   }
 
-  /** Runs an asynchronous invocation, and sends the record of a failure to `onFailure`. A stopped function ignores it. */
+  /** Runs an asynchronous invocation and sends any failure record to `onFailure`. Does nothing after `stop()`. */
   async invokeAsync(event: unknown, onFailure?: LocalFunction): Promise<void> {
     if (!this.#isStopped) await this.#run(event, onFailure)
   }
 
-  /** Signals one of its processes, if it has this one. A kill sends no failure record, so the caller decides what follows. */
+  /**
+   * Signals a process and returns whether it belongs to this function. SIGKILL doesn't trigger the on-failure destination, so the
+   * caller controls recovery.
+   */
   signal(pid: number, signal: NodeJS.Signals): boolean {
     const environment = this.processes.find((one) => one.pid === pid)
     if (environment === undefined) return false
@@ -42,7 +45,7 @@ export class LocalFunction {
     return true
   }
 
-  /** Kills its processes; what they were doing ends as failed. */
+  /** Kills the function's processes, which fails any running invocations. */
   async stop(): Promise<void> {
     this.#isStopped = true
     await Promise.all([...this.#environments].map((environment) => environment.stop()))

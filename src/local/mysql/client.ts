@@ -3,7 +3,11 @@ import type { PoolConnection } from 'mysql2'
 import type { PlainSql } from '../server/contract.js'
 import { missingPackage } from '../shared/missing-package.js'
 
-/** Loads the MySQL client when it is needed: only the local stack needs it. @throws ConfigurationError if it is not installed. */
+/**
+ * Lazily loads `mysql2`, which is an optional dependency.
+ *
+ * @throws ConfigurationError if it isn't installed.
+ */
 export async function loadMysql(): Promise<typeof mysql> {
   try {
     return (await import('mysql2')).default
@@ -12,7 +16,10 @@ export async function loadMysql(): Promise<typeof mysql> {
   }
 }
 
-/** Splits a script for the `mysql` command. In one query, a trigger would keep its semicolon, and no dump could be restored. */
+/**
+ * Splits a script written for the `mysql` client into statements. If the script ran as a single query, triggers would be stored
+ * with a trailing semicolon, which makes dumps impossible to restore.
+ */
 export function statementsOf(script: string): readonly string[] {
   return script
     .replaceAll(/^DELIMITER .*$/gm, '')
@@ -20,7 +27,7 @@ export function statementsOf(script: string): readonly string[] {
     .filter((statement) => statement.trim() !== '')
 }
 
-/** Opens connections to the database, and creates it if it is missing. `url` names any database of the same server. */
+/** Opens a connection pool, creating the database if needed. `url` builds the connection string for a database name. */
 export async function openMysql(url: (database: string) => string, database: string): Promise<PlainSql> {
   const { createConnection, createPool, escapeId } = await loadMysql()
   const server = createConnection(url(''))
@@ -40,7 +47,7 @@ export async function openMysql(url: (database: string) => string, database: str
         connection.release()
         return (Array.isArray(answer) ? answer : []) as unknown as readonly Row[]
       } catch (error) {
-        // a transaction that it began would still be open
+        // Discard the connection because the failed SQL may have left a transaction open.
         connection.destroy()
         throw error
       }

@@ -5,7 +5,11 @@ import { promisify } from 'node:util'
 import { OutboxError } from '../../core/model/errors.js'
 import { isOpenToOthers, type Identity } from '../server/identity.js'
 
-/** The path of the `mysqld` on the PATH, for this user or another one. @throws OutboxError `MysqlMissing` saying how to get one. */
+/**
+ * Finds `mysqld` on the PATH and checks that `identity`, if specified, can access it.
+ *
+ * @throws OutboxError `MysqlMissing` with instructions for fixing the problem.
+ */
 export async function findMysqld(identity?: Identity): Promise<string> {
   for (const directory of (process.env['PATH'] ?? '').split(delimiter)) {
     const file = join(directory, 'mysqld')
@@ -26,7 +30,7 @@ export async function findMysqld(identity?: Identity): Promise<string> {
   )
 }
 
-/** Its server program has the same name, but lacks features that the outbox needs. */
+/** MariaDB also installs a `mysqld`, but it's missing features that the outbox requires. */
 async function isMariaDb(file: string): Promise<boolean> {
   const { stdout } = await promisify(execFile)(file, ['--version']).catch(() => ({ stdout: '' }))
   return stdout.includes('MariaDB')

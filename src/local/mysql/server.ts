@@ -13,14 +13,17 @@ export interface LocalMysql extends StartedServer, LocalDatabaseServer {
   readonly host: '127.0.0.1'
 }
 
-/** MySQL has no users who may give any password. This one is no secret: whoever reaches the port also reaches the local Data API. */
+/**
+ * MySQL has no equivalent of PostgreSQL's trust authentication, so use a fixed password. It doesn't need to be secret because
+ * anyone who can reach the port can also reach the local Data API.
+ */
 const superuser = { user: 'root', password: 'any' }
 
 /**
- * Starts the `mysqld` on the PATH, for tests, demos and laptops: utf8mb4, UTC, no binary log. Superuser `root`, password `any`.
- * It ends with this process, however that ends.
+ * Starts the `mysqld` on the PATH for local development, using utf8mb4, UTC and no binary log. The superuser is `root` with the
+ * password `any`. The server stops when this process exits, even after a crash.
  *
- * @throws OutboxError `MysqlMissing` or `DatabaseFailed`; the message says what to do.
+ * @throws OutboxError `MysqlMissing` or `DatabaseFailed`.
  * @example
  * const mysql = await startMysql()
  * const connection = await createConnection(mysql.url('shop'))
@@ -29,18 +32,18 @@ export async function startMysql({
   settings = [],
   ...options
 }: ServerOptions & {
-  /** More options of `mysqld`, e.g. `--log-bin`. */
+  /** Additional `mysqld` options, such as `--log-bin`. */
   readonly settings?: readonly string[]
 } = {}): Promise<LocalMysql> {
-  await loadMysql() // says at once if it is missing
+  await loadMysql() // Fail fast if the driver is missing.
   const server = await startServer(program(settings), options)
   return Object.assign(server, connectionsTo(server.port))
 }
 
 /**
- * A server that runs already. It is not ended, and what the stack writes stays there.
+ * Uses a server that's already running. Stopping the stack doesn't stop the server or remove its data.
  *
- * @throws ConfigurationError
+ * @throws ConfigurationError if the URL is invalid.
  */
 export function existingMysql(address: string): LocalDatabaseServer {
   const url = URL.canParse(address) ? new URL(address) : undefined
@@ -76,16 +79,16 @@ const program = (more: readonly string[]): ServerProgram => ({
       ...['--no-defaults', `--datadir=${dataDirectory}`, '--skip-log-bin', '--secure-file-priv=NULL'],
       // The default depends on how the server was compiled.
       ...['--character-set-server=utf8mb4', '--collation-server=utf8mb4_0900_ai_ci'],
-      // a crash of the server alone loses no commit
+      // Skip fsync for temporary data. Commits still survive a server crash, just not an operating system crash.
       ...(isTemporary ? ['--innodb-flush-method=nosync'] : []),
       '--performance-schema=OFF',
-      // Spinning and threads of its own for the log pay off only on a machine with many idle cores.
+      // Spin waits and dedicated log writer threads only help on machines with many idle cores.
       ...['--innodb-log-writer-threads=OFF', '--innodb-sync-spin-loops=0', '--innodb-log-wait-for-flush-spin-hwm=0'],
     ]
     return {
       initialize: [mysqld, ...settings, '--initialize-insecure'],
       serve: (port) => [
-        // The server writes the file only when it is ready, but it may have to be stopped before that.
+        // Write the PID file up front. MySQL only writes it when it's ready, but we may need to stop it earlier.
         ...['/bin/sh', '-c', 'echo $$ > "$0" && exec "$@"', pidFile],
         ...[mysqld, ...settings, `--pid-file=${pidFile}`, `--tmpdir=${temporary}`, `--init-file=${firstSql}`],
         ...['--bind-address=127.0.0.1', `--port=${port}`, '--socket=', '--mysqlx=OFF', '--skip-name-resolve'],
@@ -107,7 +110,7 @@ const program = (more: readonly string[]): ServerProgram => ({
   },
 })
 
-/** The server reads this at each start, with one statement on each line. */
+/** The init file that the server runs on every start, with one statement per line. */
 const OWNER = `CREATE USER IF NOT EXISTS root@'127.0.0.1' IDENTIFIED BY '${superuser.password}';
 GRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;
 `
@@ -117,7 +120,7 @@ function connectionsTo(port: number, host = '127.0.0.1', login = superuser) {
     `mysql://${encodeURIComponent(login.user)}:${encodeURIComponent(login.password)}@${host}:${port}/${encodeURIComponent(database)}?allowPublicKeyRetrieval=true`
   return {
     ...({ engine: 'mysql', host, port, superuser: login, url } as const),
-    // not the outbox's own: some tools drop the tables that they do not know
+    // Keep the service's tables out of the outbox database because some tools drop tables that they don't recognize.
     databases: (schema: string) => ({ service: 'service', functions: schema }),
     open: (database: string) => openMysql(url, database),
   }

@@ -7,11 +7,11 @@ import { startServer, type ServerOptions, type StartedServer } from '../server/s
 import { installedBinaries, prepareBinaries } from './binaries.js'
 
 export interface PostgresOptions extends ServerOptions {
-  /** Users, or `+role` for all members of a role, who must give their password. Default: nobody. */
+  /** The users that require a password. Use `+role` for all members of a role. Default: none. */
   readonly passwordsOf?: readonly string[] | undefined
-  /** The directory that has `initdb` and `postgres` of another version. Default: those of the npm package. */
+  /** A directory containing `initdb` and `postgres`, for running another version. Default: the npm package's binaries. */
   readonly binDirectory?: string | undefined
-  /** More settings of the server, e.g. `wal_level=replica`. They override the defaults. */
+  /** Additional server settings, such as `wal_level=replica`. They override the defaults. */
   readonly settings?: readonly string[] | undefined
 }
 
@@ -22,15 +22,18 @@ export interface LocalPostgres extends StartedServer, LocalDatabaseServer {
   url(database?: string, user?: string): string
 }
 
-/** The functions' users, also those of an installation elsewhere. A service's own user, a member of outbox_writer, needs none. */
+/**
+ * Matches the functions' database users, including functions deployed to another emulator. These users require a password, but a
+ * service's user (a member of `outbox_writer`) doesn't.
+ */
 export const FUNCTION_USERS = ['+outbox_relay', '+outbox_cleanup', '+outbox_monitor', '"/_canary(_2)?$"']
 
 /**
- * Starts a PostgreSQL server from the npm package, for tests, demos and laptops: UTF-8, C locale, UTC. Anyone on this
- * machine may log in without a password, but for those in `passwordsOf`: whoever reaches its port also reaches the local Data API, which asks for none.
- * It ends with this process, however that ends.
+ * Starts PostgreSQL from the npm package for local development, using UTF-8, the C locale and UTC. Only users in `passwordsOf`
+ * require a password because anyone who can reach the port can also reach the unauthenticated local Data API. The server stops
+ * when this process exits, even after a crash.
  *
- * @throws OutboxError `PostgresMissing` or `DatabaseFailed`; the message says what to do.
+ * @throws OutboxError `PostgresMissing` or `DatabaseFailed`.
  * @example
  * const postgres = await startPostgres()
  * const client = new pg.Client(postgres.url())
@@ -66,16 +69,16 @@ const program = (passwordsOf: readonly string[], binDirectory: string | undefine
       binDirectory === undefined
         ? await prepareBinaries(await installedBinaries(), temporary, runsAs)
         : { initdb: join(binDirectory, 'initdb'), postgres: join(binDirectory, 'postgres') }
-    // This is a separate file, because the one in the data directory may come from another release.
+    // Use a separate file because the one in the data directory may come from another release.
     const hbaFile = join(temporary, 'pg_hba.conf')
     await writeFile(hbaFile, loginRules(passwordsOf))
     const settings = [
       ...['listen_addresses=127.0.0.1', 'unix_socket_directories=', 'max_connections=300', `hba_file=${hbaFile}`],
-      // files in the data directory instead of /dev/shm, so that a killed server leaves nothing outside of it
+      // Keep shared memory files in the data directory so that a killed server doesn't leak them in /dev/shm.
       ...['dynamic_shared_memory_type=mmap', 'timezone=UTC', 'log_timezone=UTC'],
       // Debezium needs this level, and a server that has a logical slot does not start without it.
       'wal_level=logical',
-      // a crash of the server alone loses no commit
+      // Skip fsync for temporary data. Commits still survive a server crash, just not an operating system crash.
       ...(isTemporary ? ['fsync=off', 'full_page_writes=off'] : []),
       ...more,
     ]
@@ -106,7 +109,7 @@ const program = (passwordsOf: readonly string[], binDirectory: string | undefine
   },
 })
 
-/** The first rule that fits decides. A role that is not there yet has no members. */
+/** Builds pg_hba.conf, where the first matching rule wins. Rules for roles that don't exist yet never match. */
 function loginRules(passwordsOf: readonly string[]): string {
   const asked = passwordsOf.map((who) => `host all ${who} 127.0.0.1/32 scram-sha-256\n`)
   return `${asked.join('')}host all all 127.0.0.1/32 trust\n`

@@ -17,7 +17,7 @@ export function codecOf(call: ServiceCall): EntryCodec | undefined {
   return CODECS[`${call.service}.${call.operation}`]
 }
 
-/** What a call is about: its messages, or one pseudo-entry with its resource and its text. */
+/** Returns a call's messages. A call without messages is represented as a single entry so that fault rules can match it. */
 export function entriesOf(call: ServiceCall): readonly Entry[] {
   const codec = codecOf(call)
   return codec === undefined ? [wholeCall(call)] : codec.entries(call.request)

@@ -1,14 +1,14 @@
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 
-/** One message in a request, or the request itself where it carries none. */
+/** One message in a request, or the whole request if it doesn't contain messages. */
 export interface Entry {
-  /** The queue, topic or bus it goes to; '' where there is none. */
+  /** The target queue, topic or bus, or '' if there isn't one. */
   readonly resource: string
-  /** What a rule's `match` looks in: the message, or the SQL. */
+  /** The message or SQL that a rule's `match` searches. */
   readonly text: string
 }
 
-/** What becomes of an entry that is taken out of a request. */
+/** The result to report for an entry that's removed from a request before the service handles it. */
 export type Decision =
   | { readonly kind: 'error'; readonly code: string; readonly message: string; readonly senderFault: boolean }
   | { readonly kind: 'missing' }
@@ -16,13 +16,13 @@ export type Decision =
 
 export type Decisions = ReadonlyMap<number, Decision>
 
-/** Takes entries out of a request and answers for them; how, is the protocol of each service. */
+/** Removes entries from a request and adds simulated results for them to the response, using the service's protocol. */
 export interface EntryCodec {
-  /** Whether the response has a result for each entry. Only then can one be missing from it. */
+  /** Whether the response has a result per entry, which the `entry-missing` fault requires. */
   readonly batch: boolean
   entries(request: ServiceRequest): readonly Entry[]
-  /** The request without these entries; undefined if none is left. */
+  /** Returns the request without the specified entries, or undefined if no entries remain. */
   without(request: ServiceRequest, taken: ReadonlySet<number>): ServiceRequest | undefined
-  /** The answer to the whole request, from the answer for what was left of it (undefined: nothing was). */
+  /** Merges `decisions` into `rest`, the response for the remaining entries. `rest` is undefined if all entries were removed. */
   answer(request: ServiceRequest, rest: ServiceResponse | undefined, decisions: Decisions): ServiceResponse
 }

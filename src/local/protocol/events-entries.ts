@@ -4,13 +4,13 @@ import type { EntryCodec } from './entry-codec.js'
 import { isObject, jsonAnswer, jsonOf, nameOf, text } from './service-call.js'
 import { withBody } from './sqs-entries.js'
 
-/** The answer of `PutEvents`: one result per entry, by index. */
+/** The `PutEvents` response, with one result per entry in request order. */
 export interface PutEventsAnswer {
   readonly FailedEntryCount: number
   readonly Entries: readonly Readonly<Record<string, string>>[]
 }
 
-/** `PutEvents`: answers by index, so a missing entry is an empty result in its place. */
+/** `PutEvents` results are positional, so a missing entry is represented as an empty result. */
 export const eventsEntries: EntryCodec = {
   batch: true,
   entries: (request) =>
@@ -38,7 +38,7 @@ export const eventsEntries: EntryCodec = {
   },
 }
 
-/** An entry that is no object keeps its place, so that indexes stay true. */
+/** Replaces non-object entries with empty objects to preserve indexes. */
 function entriesIn(request: ServiceRequest): readonly Record<string, unknown>[] {
   const entries = jsonOf(request)?.['Entries']
   return Array.isArray(entries) ? entries.map((entry) => (isObject(entry) ? entry : {})) : []

@@ -4,11 +4,11 @@ import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 export const SERVICES = ['sqs', 'sns', 'events', 'rds-data', 'secretsmanager', 'sts', 'lambda', 'scheduler'] as const
 export type ServiceName = (typeof SERVICES)[number]
 
-/** Every queue, topic and bus of the local stack belongs to this account and region, whatever the caller's credentials say. */
+/** All local queues, topics and buses use this account and region, regardless of the caller's credentials. */
 export const ACCOUNT = '000000000000'
 export const REGION = 'us-east-1'
 
-/** One request from outside, and which operation of which service it is. */
+/** An incoming request, with its service and operation. */
 export interface ServiceCall {
   /** The AWS service, such as `sqs`. */
   readonly service: ServiceName
@@ -29,7 +29,7 @@ const DATA_API_OPERATIONS: Readonly<Record<string, string>> = {
 
 const FORM_VERSIONS: Readonly<Record<string, 'sns' | 'sts'>> = { '2010-03-31': 'sns', '2011-06-15': 'sts' }
 
-/** Which operation a request calls; undefined if none of the services here knows it. */
+/** Identifies a request's service and operation. Returns undefined if it isn't for an emulated service. */
 export function identify(request: ServiceRequest): ServiceCall | undefined {
   const path = request.path.split('?', 1)[0] ?? ''
   const dataApi = DATA_API_OPERATIONS[path]
@@ -72,19 +72,18 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** `value` if it is a string, else ''. */
 export function text(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }
 
-/** The queue a URL names, whatever its host; '' if it names none of this account's. */
+/** Extracts the queue name from a URL, ignoring the host. Returns '' if it isn't a queue URL in the local account. */
 export function queueNameOf(queueUrl: unknown): string {
   if (!URL.canParse(text(queueUrl))) return ''
   const [account, name, ...rest] = new URL(text(queueUrl)).pathname.split('/').slice(1)
   return account === ACCOUNT && name !== undefined && rest.length === 0 ? name : ''
 }
 
-/** The last part of an ARN, or a plain name as it is. */
+/** Returns the last segment of an ARN. A plain name is returned unchanged. */
 export function nameOf(arnOrName: unknown): string {
   return text(arnOrName).split(/[:/]/).at(-1) ?? ''
 }
@@ -105,12 +104,12 @@ const XML_NAMESPACES = {
   sts: 'https://sts.amazonaws.com/doc/2011-06-15/',
 } as const
 
-/** A successful answer with a JSON body. */
+/** Builds a successful JSON response. */
 export function jsonAnswer(service: ServiceName, body: unknown): ServiceResponse {
   return { status: 200, headers: answerHeaders(service), body: JSON.stringify(body) }
 }
 
-/** A successful answer of a service whose protocol is XML. */
+/** Builds a successful XML response. */
 export function xmlAnswer(operation: string, result: string, service: 'sns' | 'sts' = 'sns'): ServiceResponse {
   const body =
     `<${operation}Response xmlns="${XML_NAMESPACES[service]}"><${operation}Result>${result}</${operation}Result>` +
@@ -124,7 +123,7 @@ export interface ServiceFault {
   readonly message: string
 }
 
-/** An error as the service would word it on the wire, so that every SDK decodes its name. */
+/** Builds an error response in the service's wire format so that any SDK can decode the error name. */
 export function errorAnswer(service: ServiceName, fault: ServiceFault): ServiceResponse {
   const side = fault.status < 500 ? 'Sender' : 'Receiver'
   if (service === 'sns' || service === 'sts') {

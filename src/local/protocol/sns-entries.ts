@@ -7,7 +7,7 @@ const MEMBER = /^PublishBatchRequestEntries\.member\.(\d+)\./
 
 /** One entry of a `PublishBatch` form. */
 export interface SnsBatchEntry {
-  /** Its number in the form's field names. */
+  /** The entry's number in the form's field names. */
   readonly member: string
   readonly id: string
   readonly message: string
@@ -15,7 +15,7 @@ export interface SnsBatchEntry {
   readonly bytes: number
 }
 
-/** The entries of a `PublishBatch` request, in the order of their numbers. */
+/** Parses the entries in a `PublishBatch` request, sorted by member number. */
 export function snsBatchOf(request: ServiceRequest): readonly SnsBatchEntry[] {
   const form = formOf(request)
   const members = new Set([...form.keys()].flatMap((key) => MEMBER.exec(key)?.[1] ?? []))
@@ -30,7 +30,7 @@ export function snsBatchOf(request: ServiceRequest): readonly SnsBatchEntry[] {
     })
 }
 
-/** `PublishBatch`: answers by entry id, in two lists. */
+/** `PublishBatch` reports results by entry ID in its `Successful` and `Failed` lists. */
 export const snsBatchEntries: EntryCodec = {
   batch: true,
   entries(request) {
@@ -40,7 +40,7 @@ export const snsBatchEntries: EntryCodec = {
   without(request, taken) {
     const kept = snsBatchOf(request).flatMap(({ member }, index) => (taken.has(index) ? [] : [member]))
     if (kept.length === 0) return undefined
-    // The entries are renumbered, because a sequential reader stops at a gap.
+    // Renumber the entries because a sequential parser stops at the first gap.
     const form = [...formOf(request)].flatMap(([key, value]): [string, string][] => {
       const member = MEMBER.exec(key)?.[1]
       if (member === undefined) return [[key, value]]
@@ -68,7 +68,7 @@ export const snsBatchEntries: EntryCodec = {
     }
     const body = rest.body
       .toString()
-      // an empty list may be written as one tag
+      // Expand empty lists, which may be self-closing tags.
       .replace(/<(Successful|Failed)\s*\/>/g, '<$1></$1>')
       .replace('</Successful>', () => `${successful}</Successful>`)
       .replace('</Failed>', () => `${failed}</Failed>`)
@@ -76,7 +76,7 @@ export const snsBatchEntries: EntryCodec = {
   },
 }
 
-/** `Publish`: one message, whose failure is the request's. */
+/** `Publish` sends a single message, so an entry error fails the whole request. */
 export const snsSingleEntry: EntryCodec = {
   batch: false,
   entries(request) {

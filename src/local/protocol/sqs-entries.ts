@@ -3,7 +3,7 @@ import type { ServiceRequest } from '../shared/service.js'
 import type { Decision, EntryCodec } from './entry-codec.js'
 import { errorAnswer, isObject, jsonAnswer, jsonOf, queueNameOf, text } from './service-call.js'
 
-/** `SendMessageBatch`: answers by entry id, in two lists. */
+/** `SendMessageBatch` reports results by entry ID in its `Successful` and `Failed` lists. */
 export const sqsBatchEntries: EntryCodec = {
   batch: true,
   entries(request) {
@@ -26,7 +26,7 @@ export const sqsBatchEntries: EntryCodec = {
       if (decision.kind === 'error') failed.push({ Id: entry['Id'], ...failure(decision) })
       if (decision.kind === 'swallow') successful.push({ Id: entry['Id'], ...success(entry) })
     }
-    // as on AWS, a list without members is left out
+    // Omit empty lists, as AWS does.
     return jsonAnswer('sqs', {
       ...(successful.length > 0 ? { Successful: successful } : {}),
       ...(failed.length > 0 ? { Failed: failed } : {}),
@@ -34,7 +34,7 @@ export const sqsBatchEntries: EntryCodec = {
   },
 }
 
-/** `SendMessage`: one message, whose failure is the request's. */
+/** `SendMessage` sends a single message, so an entry error fails the whole request. */
 export const sqsSingleEntry: EntryCodec = {
   batch: false,
   entries(request) {
@@ -49,7 +49,6 @@ export const sqsSingleEntry: EntryCodec = {
   },
 }
 
-/** The entries of a `SendMessageBatch` request. */
 export function batchOf(request: ServiceRequest): readonly Record<string, unknown>[] {
   const entries = jsonOf(request)?.['Entries']
   return Array.isArray(entries) ? entries.filter(isObject) : []
@@ -63,7 +62,7 @@ function failure(decision: Extract<Decision, { kind: 'error' }>) {
   return { Code: decision.code, Message: decision.message, SenderFault: decision.senderFault }
 }
 
-/** What SQS answers for a message it took; the SDKs compare the digests with their own. */
+/** Builds the result for an accepted message. The digests must be correct because SDKs verify them. */
 function success(entry: Readonly<Record<string, unknown>>) {
   const attributes = isObject(entry['MessageAttributes']) ? entry['MessageAttributes'] : {}
   return {
@@ -74,7 +73,7 @@ function success(entry: Readonly<Record<string, unknown>>) {
   }
 }
 
-/** SQS's digest of message attributes: by name, each part with its length before it, 1 for text and 2 for bytes. */
+/** Computes SQS's attribute digest: attributes sorted by name, length-prefixed fields, and a type byte (1 string, 2 binary). */
 function attributesDigest(attributes: Readonly<Record<string, unknown>>): string {
   const digest = createHash('md5')
   const part = (bytes: Buffer) => {

@@ -3,10 +3,10 @@ import type { InvokeFunction } from '../lambda/lambda-service.js'
 import { ACCOUNT, errorAnswer, jsonAnswer, jsonOf, nameOf, REGION } from '../protocol/service-call.js'
 import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/service.js'
 
-/** A timer of Node.js that is longer than about 24 days fires at once. */
+/** Node.js timers longer than about 24 days fire immediately. */
 const MAX_WAIT_MS = 2 ** 31 - 1
 
-/** The relay books its wake-ups by the real date, also after a test has faked the date of this process. */
+/** The relay schedules wake-ups using the real clock, so capture it before a test can install fake timers. */
 const realNow = Date.now
 
 const oneTimeSchedule = z.object({

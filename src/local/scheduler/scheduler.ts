@@ -1,15 +1,15 @@
 export interface Schedule {
   /** Seconds between two invocations. */
   readonly periodSeconds: number
-  /** Each invocation comes up to so many seconds late, at random. Default 0. */
+  /** The maximum random delay per invocation. Default: 0. */
   readonly jitterSeconds?: number | undefined
-  /** Begins an invocation; it never throws, and nobody waits for it. */
+  /** Starts an invocation. It isn't awaited and must not throw. */
   readonly invoke: () => unknown
 }
 
 /**
- * Invokes after every period, as EventBridge Scheduler does: asynchronously, without retries, whether or not the one before has
- * ended. Returns how to stop it.
+ * Runs schedules like EventBridge Scheduler: asynchronously, without retries, and even if the previous invocation is still
+ * running. Returns a function that stops them.
  */
 export function startScheduler(schedules: readonly Schedule[], random: () => number = Math.random): () => void {
   const late = new Set<NodeJS.Timeout>()

@@ -3,7 +3,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { createSecretsManagerClient } from '../../secrets/client.js'
 import { REGION } from '../protocol/service-call.js'
 
-/** Secrets that another Secrets Manager holds: a real one's emulator, for functions that are deployed there. */
+/** Reads secrets from another emulator's Secrets Manager, for functions deployed to that emulator. */
 export interface RemoteSecrets {
   /** Returns undefined if there is no such secret. */
   read(secretArn: string): Promise<string | undefined>
@@ -11,9 +11,10 @@ export interface RemoteSecrets {
 }
 
 /**
- * Finds credentials as every AWS SDK does. If there are none it uses placeholders, which an emulator that checks none accepts.
+ * Uses the SDK's default credentials if `AWS_ACCESS_KEY_ID` is set. Otherwise, uses placeholders, which work with emulators that
+ * don't verify credentials.
  *
- * @throws ConfigurationError if the endpoint is no URL.
+ * @throws ConfigurationError if the endpoint isn't an HTTP or HTTPS URL.
  */
 export function createRemoteSecrets(endpoint: string): RemoteSecrets {
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {

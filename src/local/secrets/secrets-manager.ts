@@ -3,23 +3,23 @@ import { ACCOUNT, REGION, errorAnswer, isObject, jsonAnswer, jsonOf, text } from
 import { ServiceError, type LocalService } from '../shared/service.js'
 import { SecretVersions } from './version-stages.js'
 
-/** What Secrets Manager invokes a rotation function with, once for each step. */
+/** The event that Secrets Manager sends to a rotation function for each step. */
 export interface RotationEvent {
   readonly Step: 'createSecret' | 'setSecret' | 'testSecret' | 'finishSecret'
   readonly SecretId: string
   readonly ClientRequestToken: string
 }
 
-/** Secrets Manager as far as an outbox needs it: reading, new versions with their labels, and rotation by a function. */
+/** Emulates the parts of Secrets Manager that an outbox uses: reads, versions, staging labels and Lambda rotation. */
 export interface SecretsManager extends LocalService {
-  /** Makes a secret; returns its ARN. */
+  /** Creates a secret and returns its ARN. */
   create(name: string, value: string): string
   /** Returns a secret's current value by name or ARN, or undefined if there is no such secret or value. */
   read(secretId: string): string | undefined
 }
 
 export interface SecretsManagerOptions {
-  /** Runs one step of a rotation. Throws if the step failed: then the rotation ends there, and the next one takes it up again. */
+  /** Runs one rotation step. If it throws, the rotation stops and the next `RotateSecret` call retries it. */
   readonly rotate: (event: RotationEvent) => Promise<void>
   readonly log: (line: string) => void
 }
@@ -35,7 +35,7 @@ type Body = Readonly<Record<string, unknown>>
 
 const STEPS = ['createSecret', 'setSecret', 'testSecret', 'finishSecret'] as const
 
-/** Secrets Manager ends every secret's ARN with six characters of its own. */
+/** Secrets Manager appends a six-character suffix to every secret ARN. */
 export function secretArn(name: string): string {
   return `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:${name}-Local1`
 }

@@ -1,6 +1,6 @@
 import { ServiceError } from '../shared/service.js'
 
-/** One version of a secret: its text, and the labels that say which one it is to a reader. */
+/** A secret version, with its value and staging labels. */
 export interface SecretVersion {
   readonly id: string
   readonly text: string
@@ -11,7 +11,7 @@ export interface SecretVersion {
 /** A secret's versions. A label is on one version at a time. */
 export class SecretVersions {
   #versions: readonly SecretVersion[] = []
-  /** A rotation's version has its label before the function gives it a value. */
+  /** The version ID for a rotation that has the AWSPENDING label but no value yet. */
   #reserved: string | undefined
 
   /** Finds a version by id, label or both. Without either, it returns the current version. */
@@ -28,7 +28,7 @@ export class SecretVersions {
     throw new ServiceError('ResourceNotFoundException', `Secrets Manager can't find the specified secret value for ${by}`)
   }
 
-  /** Adding the same version again changes nothing. A different text under the same id is refused. */
+  /** Adds a version idempotently. Throws if the ID already exists with a different value. */
   put(id: string, text: string, stages: readonly string[]): SecretVersion {
     const known = this.#versions.find((one) => one.id === id)
     if (known !== undefined && known.text !== text)
@@ -41,13 +41,13 @@ export class SecretVersions {
     return this.find({ id })
   }
 
-  /** Begins a rotation. */
+  /** Starts a rotation by attaching AWSPENDING to a version ID. */
   reserve(id: string): void {
     this.#label('AWSPENDING', id)
     this.#reserved = this.#versions.some((one) => one.id === id) ? undefined : id
   }
 
-  /** The version that was current becomes the previous one. Versions without a label are removed. */
+  /** Moves a staging label. Moving AWSCURRENT labels the old version AWSPREVIOUS. Unlabeled versions are removed. */
   move(stage: string, to: string): void {
     const { id: target } = this.find({ id: to })
     const left = this.#versions.find((one) => one.stages.has(stage) && one.id !== target)
@@ -63,7 +63,7 @@ export class SecretVersions {
     )
   }
 
-  /** Ids with their labels. */
+  /** Returns the staging labels, keyed by version ID. */
   list(): Readonly<Record<string, readonly string[]>> {
     const stored = Object.fromEntries(this.#versions.map(({ id, stages }) => [id, [...stages].sort()]))
     return this.#reserved === undefined ? stored : { ...stored, [this.#reserved]: ['AWSPENDING'] }

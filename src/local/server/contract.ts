@@ -1,6 +1,6 @@
 import type { EngineName } from '../../store/shared/engine-name.js'
 
-/** What a secret holds. */
+/** Database credentials. */
 export interface DatabaseLogin {
   /** The name of the database user. */
   readonly user: string
@@ -10,34 +10,34 @@ export interface DatabaseLogin {
 
 /** The database server behind a local stack. */
 export interface LocalDatabaseServer {
-  /** The kind of server. */
+  /** The database engine. */
   readonly engine: EngineName
-  /** The address at which it listens. */
+  /** The address that the server listens on. */
   readonly host: string
-  /** Its TCP port. */
+  /** The server's TCP port. */
   readonly port: number
-  /** The login that has all privileges. */
+  /** The credentials for a user with all privileges. */
   readonly superuser: DatabaseLogin
   /** A connection string for plain SQL clients. */
   url(database: string): string
   /**
-   * Returns the database for a service's tables, and the one that the functions log in to, where they may do nothing else. On
-   * some servers a schema is a database.
+   * Returns the database for a service's tables and the database that the functions connect to. They differ on MySQL, where the
+   * outbox schema is a separate database.
    */
   databases(schema: string): { readonly service: string; readonly functions: string }
-  /** Opens connections to a database, and creates it if it is missing. */
+  /** Opens a connection pool, creating the database if needed. */
   open(database: string): Promise<PlainSql>
   /** Stops the server and removes its temporary directory. A second call has no effect. */
   stop(): Promise<void>
-  /** Kills every process of the server at once, as a power failure would. */
+  /** Kills all of the server's processes immediately to simulate a crash. */
   crash(): Promise<void>
-  /** Starts it again on the same port and files, ending it first if it runs. */
+  /** Starts the server again with the same port and data, stopping it first if it's running. */
   restart(): Promise<void>
 }
 
-/** A few connections that bypass the Data API, like those of a service in any language. */
+/** A pool of direct connections that bypass the Data API. */
 export interface PlainSql {
-  /** Runs one statement or several, and returns the rows of one. */
+  /** Runs one or more statements. The returned rows are only meaningful for a single statement. */
   query<Row extends object>(sql: string): Promise<readonly Row[]>
   close(): Promise<void>
 }

@@ -2,16 +2,16 @@ import { realpath, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname } from 'node:path'
 
-/** Database servers refuse to run as root, so they then run as another user. */
+/** The user to run a database server as when this process is root, which the servers don't allow. */
 export interface Identity {
   readonly uid: number
   readonly gid: number
 }
 
-/** `nobody` on every system we run on. */
+/** The ID of the `nobody` user and group. */
 const UNPRIVILEGED = 65_534
 
-/** Returns the user that a server runs as, if that is not the current one: the owner of its files, or `nobody`. */
+/** When running as root, returns the user for the server: the data directory's non-root owner, or `nobody`. */
 export async function identityFor(dataDirectory: string | undefined): Promise<Identity | undefined> {
   if (process.getuid?.() !== 0) return undefined
   const owner = dataDirectory === undefined ? undefined : await stat(dataDirectory).catch(() => undefined)
@@ -19,13 +19,15 @@ export async function identityFor(dataDirectory: string | undefined): Promise<Id
   return { uid: owner.uid, gid: owner.gid }
 }
 
-/** A temporary directory may lie below a home that only its owner may enter: no place for a server of another user. */
+/**
+ * Returns the system's temporary directory, or /tmp if the server's user can't access it (such as in a private home directory).
+ */
 export async function temporaryRoot(identity: Identity | undefined): Promise<string> {
   const own = await realpath(tmpdir())
   return identity === undefined || (await isOpenToOthers(own)) ? own : '/tmp'
 }
 
-/** Whether any user may enter the directory: each of its ancestors lets others through. */
+/** Returns whether all users can traverse the directory and its ancestors. */
 export async function isOpenToOthers(directory: string): Promise<boolean> {
   for (let path = directory; ; path = dirname(path)) {
     const { mode } = await stat(path)

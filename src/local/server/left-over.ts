@@ -7,14 +7,13 @@ import type { ServerProgram } from './program.js'
 
 const END_TIMEOUT_MS = 10_000
 
-/** The beginning of a server's temporary directory, which its command line names. */
+/** The prefix for a server's temporary directory. It appears in the server's arguments and identifies the owning process. */
 export const ownedBy = (pid: number): string => `outbox-database-${pid}-`
 
 /**
- * Ends a server that still has the directory although the stack that started it is gone: after a crash of everything, nobody
- * else does.
+ * Stops an orphaned server that's still using the data directory, which happens if both the stack and its watchdog were killed.
  *
- * @throws ConfigurationError if a living stack uses the directory.
+ * @throws ConfigurationError if a running stack is using the directory.
  */
 export async function endLeftOverServer(dataDirectory: string, { pidFile, signals }: ServerProgram): Promise<void> {
   const file = join(dataDirectory, pidFile)

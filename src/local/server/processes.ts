@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 
 const run = promisify(execFile)
 
-/** Ids of the living processes that `pid` started. */
+/** Returns the IDs of a process's children. */
 export async function childrenOf(pid: number): Promise<readonly number[]> {
   try {
     const listed = await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')
@@ -19,25 +19,25 @@ export async function childrenOf(pid: number): Promise<readonly number[]> {
   }
 }
 
-/** Tells whether the process still runs. A zombie does not. */
+/** Returns whether the process is running. Zombies don't count. */
 export async function isAlive(pid: number): Promise<boolean> {
   if (!isListed(pid)) return false
   const status = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')
   return !/^\d+ \(.*\) [ZX]/s.test(status)
 }
 
-/** Tells whether the process id is in use, even by a zombie. */
+/** Returns whether the process ID is in use, even by a zombie. */
 export function isListed(pid: number): boolean {
   try {
     process.kill(pid, 0)
     return true
   } catch (error) {
-    // it runs as another user
+    // EPERM means that the process exists but belongs to another user.
     return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
 }
 
-/** The program of a process and its arguments; empty if it is dead. */
+/** Returns a process's command and arguments, or '' if it has exited. */
 export async function commandOf(pid: number): Promise<string> {
   try {
     return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).replaceAll('\0', ' ')

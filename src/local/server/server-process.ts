@@ -17,7 +17,7 @@ export interface Server {
   kill(): Promise<void>
 }
 
-/** Starts a server, and waits until it takes connections. */
+/** Starts a server and waits until it accepts connections. */
 export async function spawnServer(
   program: ServerProgram,
   site: Site,
@@ -31,7 +31,7 @@ export async function spawnServer(
     cwd: site.temporary,
     env: ENVIRONMENT,
     stdio: ['ignore', log.fd, log.fd],
-    // The server gets its own session, because Ctrl-C in a terminal must not stop it before its clients.
+    // Use a separate session so that Ctrl-C doesn't stop the server before its clients.
     detached: true,
   })
   child.unref()
@@ -60,7 +60,7 @@ export async function spawnServer(
   return { port, pid, end, kill: () => killAll(child, exited, join(site.dataDirectory, program.pidFile)) }
 }
 
-/** Between finding a free port and binding it, another process may take it. */
+/** Retries on bind errors because another process can take a free port before the server binds it. */
 export async function spawnOnFreePort(spawnOn: (port: number) => Promise<Server>): Promise<Server> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -98,12 +98,12 @@ async function untilReady(program: ServerProgram, site: Site, port: number, isDo
 async function killAll(child: ChildProcess, exited: Promise<void>, pidFile: string): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
   child.ref()
-  // The server is suspended first, so that it starts no new process while its children are listed.
+  // Suspend the server first so that it can't fork while we list its children.
   child.kill('SIGSTOP')
   const children = await childrenOf(child.pid)
   for (const pid of [...children, child.pid]) process.kill(pid, 'SIGKILL')
   await exited
   for (const pid of children) while (await isAlive(pid)) await delay(5)
-  // The process id may soon belong to another process.
+  // Remove the stale PID file because the ID may be reused.
   await rm(pidFile, { force: true })
 }

@@ -10,9 +10,9 @@ import { ENVIRONMENT, failed, lastLine, type ServerCommands, type ServerProgram,
 import { startWatchdog } from './watchdog.js'
 
 export interface ServerOptions {
-  /** Keeps the database across restarts; made if missing. Default: a temporary directory, removed by `stop()`. */
+  /** A directory for persisting the database, created if needed. Default: a temporary directory that `stop()` removes. */
   readonly dataDirectory?: string | undefined
-  /** TCP port on 127.0.0.1. Default 0: a free one. */
+  /** The TCP port on 127.0.0.1. Default: 0, which selects any free port. */
   readonly port?: number | undefined
 }
 
@@ -20,14 +20,14 @@ export interface StartedServer extends Pick<LocalDatabaseServer, 'stop' | 'crash
   readonly host: '127.0.0.1'
   readonly port: number
   readonly dataDirectory: string
-  /** The id of the server's main process, or of the last one while the server is down. */
+  /** The ID of the server's main process. While the server is down, this is the most recent ID. */
   readonly pid: number
 }
 
 /**
- * Starts a database server on 127.0.0.1, which ends with this process, however that ends.
+ * Starts a database server on 127.0.0.1. The server stops when this process exits, even after a crash.
  *
- * @throws OutboxError `DatabaseFailed`; the message says what to do.
+ * @throws OutboxError `DatabaseFailed` if the server can't start.
  */
 export async function startServer(program: ServerProgram, options: ServerOptions): Promise<StartedServer> {
   if (process.platform === 'win32') throw failed('the local database needs Linux or macOS, so on Windows run this in WSL')

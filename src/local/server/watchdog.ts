@@ -3,12 +3,14 @@ import { join } from 'node:path'
 import type { ServerProgram, Site } from './program.js'
 
 /**
- * Ends the server and removes the temporary directory when this process dies, however it dies: a small shell waits on a
- * pipe that only we hold open. It ends no server that another stack has meanwhile started on the same files: that one's command line
- * names another temporary directory. It leads a session of its own, so Ctrl-C in a terminal does not reach it.
+ * A shell process that stops the server and removes the temporary directory when this process exits for any reason. It detects
+ * the exit by waiting on a pipe that only this process holds open.
+ *
+ * It looks for the temporary directory in the server's arguments so that it never stops a server that another stack started on
+ * the same data. It runs in a separate session to survive Ctrl-C.
  */
 export interface Watchdog {
-  /** Ends the watchdog without any effect. */
+  /** Stops the watchdog without running its cleanup. */
   dismiss(): void
 }
 
@@ -41,7 +43,7 @@ export function startWatchdog(
     detached: true,
   })
   shell.unref()
-  // the pipe must not keep this process alive, nor its end throw
+  // Don't let the pipe keep this process alive or throw when it closes.
   shell.stdin.on('error', () => undefined)
   ;(shell.stdin as unknown as { unref(): void }).unref()
   return {

@@ -26,7 +26,7 @@ export interface DatabaseServerOptions {
   readonly dataDirectory?: string | undefined
 }
 
-/** @throws ConfigurationError, or OutboxError if there is no server. */
+/** @throws ConfigurationError if the options are invalid, or OutboxError if the server can't start. */
 export async function startDatabaseServer(options: DatabaseServerOptions): Promise<LocalDatabaseServer> {
   const { mysqlUrl, dataDirectory, engine = mysqlUrl === undefined ? 'postgres' : 'mysql' } = options
   if (mysqlUrl !== undefined && (engine !== 'mysql' || dataDirectory !== undefined))

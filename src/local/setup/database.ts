@@ -21,26 +21,26 @@ export type LoginName = 'owner' | UserRole
 /** The secret of a function's user, or of the database's owner. */
 export const loginSecretArn = (login: LoginName): string => secretArn(`outbox/${login}`)
 
-/** The secrets of the users that the migration creates. The functions have no more privileges here than in an account. */
+/** The secrets for the users that the migration creates. Local functions have the same database privileges as on AWS. */
 export const USER_SECRETS: UserSecrets = Object.fromEntries(userRoles.map((role) => [role, loginSecretArn(role)]))
 
-/** Makes the secrets as the stack in an account does. */
+/** Creates the same secrets as an AWS deployment. */
 export function createSecrets(secrets: SecretsManager, { user, password }: DatabaseLogin): void {
   secrets.create('outbox/owner', JSON.stringify({ username: user, password }))
   for (const role of userRoles)
     secrets.create(`outbox/${role}`, JSON.stringify({ username: userName(INSTALLATION, role), password: newPassword() }))
 }
 
-/** The stack's own connection to its database. It does not go through the Data API, because people count the calls there. */
+/** The stack's internal database connection. It bypasses the Data API so that it doesn't affect the call counts. */
 export interface OutboxDatabase {
   backlog(): Promise<readonly Backlog[]>
   run(sql: string): Promise<unknown>
-  /** Installs the schema in an empty database from its script, which spares the migration hundreds of calls. */
+  /** Installs the schema in an empty database using the SQL script, which saves hundreds of Data API calls during migration. */
   install(): Promise<void>
   close(): Promise<void>
 }
 
-/** Creates the databases unless they are there. */
+/** Creates the databases if they don't exist. */
 export async function prepareDatabase(server: LocalDatabaseServer, schema: string): Promise<OutboxDatabase> {
   const { service, functions } = server.databases(schema)
   await (await server.open(functions)).close()
@@ -58,7 +58,7 @@ export async function prepareDatabase(server: LocalDatabaseServer, schema: strin
     run: (sql) => database.query(sql),
     async install() {
       const script = schemaSql({ schema, engine: server.engine })
-      // The pool has a single connection until now, so the statements share their session.
+      // The pool has only one connection at this point, so all statements run in the same session.
       for (const sql of server.engine === 'mysql' ? statementsOf(script) : [script]) await database.query(sql)
     },
     close: () => database.close(),

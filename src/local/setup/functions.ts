@@ -21,7 +21,7 @@ import { builtFile, handlerBundle } from '../lambda/package-root.js'
 import { INSTALLATION, loginSecretArn, USER_SECRETS, type LoginName } from './database.js'
 import { RELAY_FUNCTION } from './resources.js'
 
-/** Seconds after which an invocation is killed, as the stack in an account sets them; that of the relay follows its settings. */
+/** The same function timeouts as an AWS deployment. The relay's timeout is derived from its settings. */
 const TIMEOUT_SECONDS = { cleanup: 300, monitor: 55, migrate: 900, canary: 55 } as const
 
 const WAKE_UPS = { group: 'local', roleArn: 'local', monitorArn: 'monitor' }
@@ -32,10 +32,10 @@ export interface FunctionsOptions {
   /** The database that the functions log in to. */
   readonly database: string
   readonly config: LocalConfig
-  /** The destinations, in the local stack. */
+  /** The destinations, rewritten to point to local resources. */
   readonly destinations: Destinations
   readonly relays: number
-  /** If true, the relays that are rung book wake-ups, as in profile `on-demand`. */
+  /** Whether relays invoked by the doorbell schedule wake-ups, as in the `on-demand` profile. */
   readonly hasWakeUps: boolean
   readonly environment: Readonly<Record<string, string>>
   readonly log: (line: string) => void
@@ -44,14 +44,17 @@ export interface FunctionsOptions {
 export interface LocalFunctions {
   /** The scheduled relays, which are named `relay-1` and so on. */
   readonly relays: readonly LocalFunction[]
-  /** By handler; `relay` is one that drains and returns, for single invocations. It starts no helpers, which could outlast it. */
+  /**
+   * The functions for one-off invocations. This `relay` drains the backlog and returns. It doesn't start helper relays, which
+   * could outlive the invocation.
+   */
   readonly byHandler: Readonly<Record<HandlerName, LocalFunction>>
   /** Starts an asynchronous invocation by name, as a schedule, a doorbell or another function does. */
   readonly start: InvokeFunction
   stop(): Promise<void>
 }
 
-/** @throws OutboxError `NotBuilt`. */
+/** @throws OutboxError `NotBuilt` if a bundle is missing. */
 export function createFunctions({
   endpointUrl,
   resourceArn,
@@ -118,7 +121,7 @@ export function createFunctions({
         routes: config.routing.routes,
         ...((relays === 0 && config.schedule) || { profile: 'continuous', tickSeconds: 60 }),
         userSecrets: USER_SECRETS,
-        // Local stacks share their users with earlier ones in other databases of the same server.
+        // Reuse database users that an earlier local stack created for another database on the same server.
         takeOverFrom: INSTALLATION,
       }),
     ),
@@ -135,7 +138,7 @@ export function createFunctions({
   })
   const scheduled = Array.from({ length: relays }, (_, index) => create(`relay-${index + 1}`, 'relay', withHelpers))
   const starters = new Map<string, (event: unknown) => Promise<void>>()
-  // In an account each ring starts a relay. Here they share one process.
+  // On AWS, each doorbell call starts a relay. Locally, concurrent calls share one process.
   starters.set(
     rung.name,
     sharedCall(() => rung.invokeAsync(ringEvent, helper)),

@@ -6,7 +6,7 @@ import type { LocalStackDescription } from './contract.js'
 import { INSTALLATION, loginSecretArn } from './database.js'
 import type { Services } from './services.js'
 
-/** What a service invokes to wake the relay. */
+/** The name of the function that the doorbell invokes. */
 export const RELAY_FUNCTION = 'relay'
 
 export async function createResources({ sqs, sns, eventBridge }: Services, plan: ResourcePlan): Promise<void> {
@@ -18,7 +18,7 @@ export async function createResources({ sqs, sns, eventBridge }: Services, plan:
   for (const [name, bus] of Object.entries(plan.buses)) eventBridge.createBus(bus, queueArn(plan.resourceOf(`${name}-target`)))
 }
 
-/** Brings the canaries of each bus back to their function, by the rules that the stack in an account has. */
+/** Routes each bus's canary events back to the canary function, using the same rules as an AWS deployment. */
 export function watchBuses({ eventBridge }: Services, destinations: Destinations, source: string): void {
   const functionArn = `arn:aws:lambda:${REGION}:${ACCOUNT}:function:canary`
   for (const [index, [name, destination]] of Object.entries(destinations).entries()) {

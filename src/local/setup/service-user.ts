@@ -10,7 +10,7 @@ import { withDataApi } from './database.js'
 
 const TIMEOUT_MS = 60_000
 
-/** Creates the login that `DataApiUser` would, and returns the ARN of its secret. Each role has one secret. */
+/** Creates the same database user as `DataApiUser` and returns its secret's ARN. There's one secret per role. */
 export async function createServiceUser(
   stack: LocalStackDescription,
   secrets: SecretsManager,

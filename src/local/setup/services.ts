@@ -15,25 +15,25 @@ export interface ServicesOptions {
   readonly port: number
   readonly dataApi: LocalService
   readonly secretsManager: LocalService
-  /** Answers what lies under `/_local/`. */
+  /** Handles requests under `/_local/`. */
   readonly control: (request: ServiceRequest) => Promise<Reply>
-  /** The queue, topic or bus behind a destination's name. */
+  /** Resolves a destination name to its queue, topic or bus. */
   readonly resourceOf: (destination: string) => string
   /** Invokes a function for Lambda clients, and for EventBridge rules whose target is a function. */
   readonly invokeFunction: InvokeFunction
-  /** Is called for each request that carried messages, just before its response is sent. */
+  /** Called for each request that contains messages, just before the response is sent. */
   readonly onExchange?: ((exchange: Exchange) => void) | undefined
   readonly log: (line: string) => void
 }
 
-/** All services behind one endpoint, without database or relays. */
+/** The emulated AWS services and their shared endpoint. Doesn't include the database or relays. */
 export interface Services {
   readonly endpoint: Endpoint
   readonly faults: Faults
   readonly sqs: Sqs
   readonly sns: Sns
   readonly eventBridge: EventBridge
-  /** Calls so far by `service.Operation`. */
+  /** Returns the number of calls per `service.Operation`. */
   calls(): Readonly<Record<string, number>>
   stop(): Promise<void>
 }

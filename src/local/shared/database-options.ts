@@ -2,17 +2,17 @@ import type { DatabaseOptions } from '../../db/open-database.js'
 
 type StackAddress = Readonly<Record<'endpoint' | 'region' | 'resourceArn' | 'secretArn' | 'database', string>>
 
-/** The options of every AWS client that calls a local stack. The SDK would otherwise take them from the developer's profile. */
+/** Options for AWS clients that call a local stack. They're set explicitly to override the developer's AWS profile. */
 export const LOCAL_CLIENT = {
   credentials: { accessKeyId: 'local', secretAccessKey: 'local' },
-  // The SDK refuses either of these beside an endpoint.
+  // The SDK doesn't support either option with a custom endpoint.
   useFipsEndpoint: false,
   useDualstackEndpoint: false,
-  // The mode `auto` asks EC2's metadata service for the region.
+  // Avoid `auto` mode, which queries the EC2 metadata service for the region.
   defaultsMode: 'legacy',
 } as const
 
-/** Returns the options that reach a local stack's database through its Data API. */
+/** Returns the options for connecting to a local stack's database through its Data API. */
 export function databaseOptionsOf({ endpoint, region, resourceArn, secretArn, database }: StackAddress): DatabaseOptions {
   return { kind: 'data-api', resourceArn, secretArn, database, clientOptions: { ...LOCAL_CLIENT, endpoint, region } }
 }

@@ -1,10 +1,10 @@
-/** A request as the local endpoint hands it to one of the services behind it: read whole, never streamed. */
+/** A fully buffered HTTP request to an emulated service. */
 export interface ServiceRequest {
   /** The HTTP method. */
   readonly method: string
   /** Path with query string. */
   readonly path: string
-  /** Names in lower case. */
+  /** The HTTP headers, with lowercase names. */
   readonly headers: Readonly<Record<string, string>>
   /** The whole body. */
   readonly body: Buffer
@@ -25,7 +25,7 @@ export interface LocalService {
   stop(): Promise<void>
 }
 
-/** An error that a service answers a whole request with. */
+/** An error that fails a whole request to an emulated service. */
 export class ServiceError extends Error {
   readonly status: number
 

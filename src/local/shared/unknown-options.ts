@@ -1,4 +1,4 @@
-/** Warns of options that a function ignores. It does not refuse them, because programs that pass them must keep working. */
+/** Warns about unknown options instead of throwing so that existing programs that pass them keep working. */
 export function warnOfUnknownOptions(functionName: string, options: unknown, known: readonly string[]): void {
   const given = typeof options === 'string' ? { [options]: true } : (options ?? {})
   for (const [name, value] of Object.entries(given))

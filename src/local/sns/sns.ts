@@ -5,14 +5,14 @@ import type { LocalService, ServiceResponse } from '../shared/service.js'
 import { ENTRY_ID } from '../sqs/message-problem.js'
 import type { Fauxqs } from '../sqs/fauxqs.js'
 
-/** 256 KiB: what a topic takes unless its `MaximumMessageSize` says more. */
+/** 256 KiB, the default `MaximumMessageSize` for a topic. */
 const MAX_BYTES = 262_144
 
-/** SNS as AWS has it: fauxqs, with the checks it lacks. */
+/** Emulates SNS by wrapping fauxqs and adding the validation that it's missing. */
 export interface Sns extends LocalService {
-  /** Creates a topic, FIFO if its name ends in `.fifo`, unless it exists; returns its ARN. */
+  /** Creates a topic if it doesn't exist and returns its ARN. A name ending in `.fifo` creates a FIFO topic. */
   createTopic(name: string): Promise<string>
-  /** Subscribes a queue that receives each message as it was published, without SNS's envelope. */
+  /** Subscribes a queue with raw message delivery. */
   subscribe(topicArn: string, queueArn: string): Promise<void>
 }
 
@@ -32,7 +32,7 @@ export function createSns(fauxqs: Fauxqs): Sns {
       const refused = batchProblem(entries)
       if (refused !== undefined) return refused
 
-      // fauxqs forgets an entry with an empty message: it would be in neither list of the answer
+      // Reject empty messages here because fauxqs would omit them from both result lists.
       const decisions = new Map<number, Decision>()
       entries.forEach(({ message }, index) => {
         if (message !== '') return
@@ -61,7 +61,7 @@ export function createSns(fauxqs: Fauxqs): Sns {
   }
 }
 
-/** What SNS refuses a whole batch for, as far as fauxqs does not. */
+/** Applies the batch-level SNS validation that fauxqs doesn't implement. */
 function batchProblem(entries: readonly SnsBatchEntry[]): ServiceResponse | undefined {
   const refuse = (name: string, message: string) => errorAnswer('sns', { name, status: 400, message })
   const most = 'The batch request contains more entries than permissible (10).'

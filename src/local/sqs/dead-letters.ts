@@ -4,12 +4,12 @@ import type { ServiceResponse } from '../shared/service.js'
 import type { SqsMessage, SqsQueue, SqsStore } from './fauxqs-package.js'
 import { oldestFirst } from './receiving.js'
 
-/** The ARN of the queue from which SQS moved each dead letter. A message that was sent to a dead-letter queue has none. */
+/** The source queue ARN for each dead-lettered message. Messages sent directly to a dead-letter queue don't have one. */
 const sources = new WeakMap<SqsMessage, string>()
 /** The move tasks of each dead-letter queue, newest first. */
 const tasks = new WeakMap<SqsQueue, readonly object[]>()
 
-/** Makes the dead letters of a queue look like those of SQS, and records where they came from. */
+/** Patches a queue to dead-letter messages the way SQS does and to record their source. */
 export function recordDeadLetters(queue: SqsQueue): void {
   const dequeue = queue.dequeue.bind(queue)
   queue.dequeue = (most, visibilityTimeout, queueOf) =>
@@ -17,7 +17,7 @@ export function recordDeadLetters(queue: SqsQueue): void {
       const target = queueOf?.(arn)
       if (target === undefined) return undefined
       const enqueue = (message: SqsMessage): void => {
-        // fauxqs has counted the receive that moves the message, although it delivers nothing.
+        // fauxqs counts the receive that moves the message even though it isn't delivered, so subtract it.
         const deadLetter = { ...message, approximateReceiveCount: message.approximateReceiveCount - 1 }
         if (target.isFifo()) deadLetter.messageDeduplicationId = message.messageId
         sources.set(deadLetter, queue.arn)
@@ -27,7 +27,7 @@ export function recordDeadLetters(queue: SqsQueue): void {
     })
 }
 
-/** Answers `StartMessageMoveTask` and `ListMessageMoveTasks`, which fauxqs lacks. A task ends before the response is sent. */
+/** Implements `StartMessageMoveTask` and `ListMessageMoveTasks`, which fauxqs doesn't support. Tasks complete synchronously. */
 export function answerMoveTask(store: SqsStore, operation: string, body: Readonly<Record<string, unknown>>): ServiceResponse {
   const { SourceArn, DestinationArn, MaxResults = 1 } = body
   const [from, to] = [SourceArn, DestinationArn].map((arn) => store.getQueueByArn(text(arn)))
@@ -43,7 +43,7 @@ export function answerMoveTask(store: SqsStore, operation: string, body: Readonl
   return jsonAnswer('sqs', { TaskHandle: randomUUID() })
 }
 
-/** Answers `ListDeadLetterSourceQueues`, which fauxqs lacks too. */
+/** Implements `ListDeadLetterSourceQueues`, which fauxqs doesn't support. */
 export function answerSourceQueues(store: SqsStore, queueUrl: unknown): ServiceResponse {
   const queue = store.listQueues().find(({ arn }) => nameOf(arn) === nameOf(queueUrl))
   if (queue === undefined)
@@ -55,7 +55,7 @@ function sourceQueuesOf(store: SqsStore, { arn }: SqsQueue): readonly SqsQueue[]
   return store.listQueues().filter(({ attributes }) => attributes['RedrivePolicy']?.includes(JSON.stringify(arn)) === true)
 }
 
-/** Moves what a receive could take, and stops at the first message that has nowhere to go. */
+/** Redrives all currently receivable messages. Stops at the first message that has no target queue. */
 function moveBack(store: SqsStore, from: SqsQueue, to: SqsQueue | undefined): object {
   from.processTimers()
   const listOf = ({ messageGroupId = '' }: SqsMessage) => from.fifoMessages.get(messageGroupId) ?? from.messages

@@ -7,24 +7,25 @@ import { batchWholeGroups, countReturnedMessages } from './receiving.js'
 
 type FauxqsPackage = typeof fauxqsPackage
 
-/** The emulator of SQS and SNS, called in process: a port of its own would be open to the whole network. */
+/** The SQS and SNS emulator. It's called in process because its server would listen on all network interfaces. */
 export interface Fauxqs {
   handle(request: Pick<ServiceRequest, 'headers' | 'body'>): Promise<ServiceResponse>
   stop(): Promise<void>
 }
 
 export async function createFauxqs(): Promise<Fauxqs> {
-  // It is CommonJS, because `import()` fails under Jest.
+  // The bundle is CommonJS because `import()` fails under Jest.
   const file = builtFile('local', 'fauxqs.cjs')
   const fauxqs = createRequire(file)(file) as FauxqsPackage
   allowAllCharactersOfSqs(fauxqs)
   const sqsStore = correctedStore(fauxqs)
-  // fauxqs creates the stores that are missing, although its type asks for all.
+  // fauxqs creates any missing stores, even though its type requires all of them.
   const app = fauxqs.buildApp({ logger: false, defaultRegion: 'us-east-1', stores: { sqsStore } as never })
   await app.ready()
   return {
     async handle({ headers, body }) {
-      // without `authorization` every caller is in the default region; `host` makes the queue URLs of sqs.ts
+      // Drop `authorization` so that all callers use the default region. Set `host` so that queue URLs match `INNER_URL` in
+      // sqs.ts.
       const { 'content-type': contentType = '', 'x-amz-target': target = '' } = headers
       const operation = target.replace('AmazonSQS.', '')
       if (operation === 'StartMessageMoveTask' || operation === 'ListMessageMoveTasks')
@@ -48,7 +49,7 @@ export async function createFauxqs(): Promise<Fauxqs> {
   }
 }
 
-/** fauxqs has no hook for its queues, so each one gets other methods when it is created. */
+/** fauxqs has no hook for customizing queues, so patch each queue's methods when it's created. */
 function correctedStore({ SqsStore }: FauxqsPackage): fauxqsPackage.SqsStore {
   return new (class extends SqsStore {
     override createQueue(...settings: Parameters<fauxqsPackage.SqsStore['createQueue']>): fauxqsPackage.SqsQueue {
@@ -62,8 +63,8 @@ function correctedStore({ SqsStore }: FauxqsPackage): fauxqsPackage.SqsStore {
 }
 
 /**
- * fauxqs 1.9.2 takes the halves of a surrogate pair for invalid characters, and so refuses every emoji, which SQS takes.
- * Its expression is not configurable but shared, so its `test` is replaced; sqs.ts refuses what SQS refuses.
+ * Disables character validation in fauxqs 1.9.2, which rejects surrogate pairs such as emoji even though SQS accepts them. The
+ * shared regex isn't configurable, so this replaces its `test` method. sqs.ts validates the characters instead.
  */
 function allowAllCharactersOfSqs({ INVALID_MESSAGE_BODY_CHAR }: FauxqsPackage): void {
   INVALID_MESSAGE_BODY_CHAR.test = () => false

@@ -34,7 +34,7 @@ export interface SqsEventRecord {
   readonly awsRegion: string
 }
 
-/** Empties a queue, and returns its messages as one event. */
+/** Drains a queue and returns its messages as one Lambda event. */
 export async function receiveAsEvent(sqs: Sqs, queueName: string): Promise<SqsEvent> {
   const Records: SqsEventRecord[] = []
   for (;;) {

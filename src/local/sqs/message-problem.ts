@@ -2,7 +2,7 @@ import { isObject, text } from '../protocol/service-call.js'
 
 export const ENTRY_ID = /^[A-Za-z0-9_-]{1,80}$/
 
-/** A character that SQS takes in no message: it allows #x9 #xA #xD #x20-#xD7FF #xE000-#xFFFD #x10000-#x10FFFF. */
+/** Matches characters that SQS rejects. It allows #x9 #xA #xD #x20-#xD7FF #xE000-#xFFFD #x10000-#x10FFFF. */
 export const CONTENT = /[^\u{9}\u{A}\u{D}\u{20}-\u{D7FF}\u{E000}-\u{FFFD}\u{10000}-\u{10FFFF}]/u
 
 const ATTRIBUTE_NAME = /^[A-Za-z0-9_.-]{1,256}$/
@@ -14,7 +14,7 @@ export interface Problem {
   readonly message: string
 }
 
-/** Why SQS would refuse this message, as far as fauxqs does not see it itself; undefined if it would not. */
+/** Returns the reason SQS would reject this message, if any. Only covers validation that fauxqs doesn't implement. */
 export function messageProblem(message: Readonly<Record<string, unknown>>): Problem | undefined {
   const body = message['MessageBody']
   if (typeof body !== 'string' || body === '') {

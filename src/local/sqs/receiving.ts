@@ -1,19 +1,19 @@
 import type { SqsMessage, SqsQueue } from './fauxqs-package.js'
 
-/** Compares two messages of one queue. Only a FIFO queue numbers its messages. */
+/** Sorts messages by sequence number in FIFO queues, and by send time otherwise. */
 export const oldestFirst = (a: SqsMessage, b: SqsMessage): number =>
   Number(a.sequenceNumber ?? a.sentTimestamp) - Number(b.sequenceNumber ?? b.sentTimestamp)
 
 /**
- * SQS fills a batch with as many messages of one group as it can, whereas fauxqs locks the group after the first. So this takes the
- * messages singly, and locks their groups at the end.
+ * SQS fills a batch with as many messages from the same group as possible, but fauxqs locks the group after the first message. To
+ * match SQS, dequeue messages one at a time and lock their groups at the end.
  */
 export function batchWholeGroups(queue: SqsQueue): void {
   const dequeue = queue.dequeue.bind(queue)
   const processTimers = queue.processTimers.bind(queue)
   queue.dequeue = (most, ...settings) => {
     processTimers()
-    // fauxqs puts each returning message in front of its group, which reverses a batch.
+    // Restore the order. fauxqs prepends each returned message to its group, which reverses a batch.
     for (const group of queue.fifoMessages.values()) if (group[0]?.approximateReceiveCount !== 0) group.sort(oldestFirst)
     // With a visibility timeout of 0, a message would otherwise return within its own batch.
     queue.processTimers = () => undefined
@@ -33,7 +33,10 @@ export function batchWholeGroups(queue: SqsQueue): void {
   }
 }
 
-/** fauxqs counts a message as hidden until the next receive, so a look at a dead letter would seem to empty its queue. */
+/**
+ * Counts messages as visible once their visibility timeout expires. fauxqs only does so on the next receive, which would make a
+ * dead-letter queue look empty after it's inspected.
+ */
 export function countReturnedMessages(queue: SqsQueue): void {
   const getAllAttributes = queue.getAllAttributes.bind(queue)
   queue.getAllAttributes = (names) => {

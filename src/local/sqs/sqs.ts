@@ -5,16 +5,16 @@ import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/se
 import type { Fauxqs } from './fauxqs.js'
 import { CONTENT, ENTRY_ID, messageProblem } from './message-problem.js'
 
-/** How fauxqs names queues here; callers see the host that they called. */
+/** The queue URL prefix inside fauxqs. Responses are rewritten to use the request's host. */
 const INNER_URL = `http://sqs.us-east-1.localhost/${ACCOUNT}/`
 
-/** SQS as AWS has it: fauxqs, with the checks it lacks, and queue URLs of the local endpoint. */
+/** Emulates SQS by wrapping fauxqs, adding missing validation, and pointing queue URLs to the local endpoint. */
 export interface Sqs extends LocalService {
-  /** Creates a queue, FIFO if its name ends in `.fifo`, unless it exists. */
+  /** Creates a queue if it doesn't exist. A name ending in `.fifo` creates a FIFO queue. */
   createQueue(name: string, attributes?: Readonly<Record<string, string>>): Promise<void>
-  /** Delivers a message as a rule's target does: no fault touches it. Answers what went wrong, if anything did. */
+  /** Delivers a message from an EventBridge rule, bypassing fault injection. Returns an error message on failure. */
   deliver(queueName: string, body: string, groupId?: string): Promise<string | undefined>
-  /** Receives and deletes up to ten messages, as Lambda's poller does. No fault touches it. */
+  /** Receives and deletes up to ten messages like Lambda's poller, bypassing fault injection. */
   take(queueName: string): Promise<readonly ReceivedMessage[]>
 }
 
@@ -25,7 +25,7 @@ export interface ReceivedMessage {
   readonly Body: string
   readonly MD5OfBody: string
   readonly Attributes: unknown
-  /** The protocol has bytes in base64, which the SDK decodes. */
+  /** Binary values are base64 strings on the wire, or byte arrays if the SDK decoded them. */
   readonly MessageAttributes?: Readonly<
     Record<string, { readonly DataType: string; readonly StringValue?: string; readonly BinaryValue?: string | Uint8Array }>
   >
@@ -70,7 +70,7 @@ export function createSqs(fauxqs: Fauxqs): Sqs {
       if (wrong !== undefined)
         decisions.set(index, { kind: 'error', code: wrong.name, message: wrong.message, senderFault: true })
     })
-    // what refuses the whole request must be found before an entry is taken out of it
+    // If the whole batch is invalid, forward it unchanged because removing entries could hide the error.
     if (decisions.size > 0 && (entries.length > 10 || !isDistinct(entries) || totalBytes(entries) > 1_048_576)) decisions.clear()
     const innerRequest = withBody(request, inner)
     const rest = decisions.size === 0 ? innerRequest : sqsBatchEntries.without(innerRequest, new Set(decisions.keys()))
@@ -78,7 +78,7 @@ export function createSqs(fauxqs: Fauxqs): Sqs {
     return sqsBatchEntries.answer(request, answer, decisions)
   }
 
-  /** SQS refuses the whole request when a message for a FIFO queue lacks its group or its deduplication id. */
+  /** SQS rejects the whole request if a FIFO message is missing its group ID or deduplication ID. */
   async function fifoProblem(queueName: string, messages: readonly Record<string, unknown>[]) {
     if (!queueName.endsWith('.fifo')) return undefined
     if (messages.some((message) => text(message['MessageGroupId']) === '')) {
@@ -132,7 +132,10 @@ export function createSqs(fauxqs: Fauxqs): Sqs {
   }
 }
 
-/** Queue URLs as the caller reaches them, and no more message attributes than it asked for (fauxqs then returns all). */
+/**
+ * Rewrites queue URLs to use the caller's host. Also removes message attributes if none were requested because fauxqs returns all
+ * of them in that case.
+ */
 function outward(operation: string, asked: Record<string, unknown>, host: string, answer: ServiceResponse): ServiceResponse {
   if (answer.status !== 200 || answer.body.length === 0) return answer
   const body = JSON.parse(answer.body.toString()) as Record<string, unknown>

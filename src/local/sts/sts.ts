@@ -1,9 +1,7 @@
 import { ACCOUNT, errorAnswer, escapeXml, formOf, xmlAnswer } from '../protocol/service-call.js'
 import type { LocalService } from '../shared/service.js'
 
-/**
- * Emulates the part of STS that operators need. It identifies the caller as a user named after the access key, whatever that is.
- */
+/** Emulates `GetCallerIdentity` for operator commands. Accepts any access key ID and uses it as the user name. */
 export const sts: LocalService = {
   handle(request) {
     const action = formOf(request).get('Action') ?? ''

@@ -8,12 +8,12 @@ import { bindParameters } from './bind.js'
 import { connectFault, statementFault } from './database-error.js'
 import { resultType } from './result-types.js'
 
-/** One pool for each login and database. */
+/** The maximum number of connections per user and database. */
 const POOL_SIZE = 100
 const CONNECT_TIMEOUT_MS = 10_000
 const NOT_NULL_FLAG = 1
 
-/** MySQL behind the Data API. @throws ConfigurationError, at the first call, if the package `mysql2` is not installed. */
+/** Creates the MySQL backend. Its first call throws ConfigurationError if `mysql2` isn't installed. */
 export function createMysqlBackend(server: DatabaseServer): Backend {
   const pools = new Map<string, Pool>()
   const opened = new Set<Connection>()
@@ -32,9 +32,9 @@ export function createMysqlBackend(server: DatabaseServer): Backend {
         connectTimeout: CONNECT_TIMEOUT_MS,
         connectionLimit: POOL_SIZE,
       },
-      // An open connection is not asked for a password, so it is closed after this time and a replaced password is refused.
+      // Passwords are only checked on connect, so close idle connections quickly to stop accepting a rotated password.
       ...{ maxIdle: 0, idleTimeout: 1_000 },
-      // Each value is returned as the server wrote it.
+      // Return raw values without the driver's type conversion.
       ...{ rowsAsArray: true, resetOnRelease: true, typeCast: (field: TypeCastField) => field.buffer() },
     })
     pools.set(key, pool)

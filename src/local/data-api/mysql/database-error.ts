@@ -1,6 +1,6 @@
 import { DataApiFault } from '../shared/fault.js'
 
-/** What MySQL said, as `mysql2` reports it. */
+/** A MySQL server error, as reported by `mysql2`. */
 interface ServerError extends Error {
   readonly errno?: number
   readonly sqlState?: string
@@ -19,12 +19,12 @@ export function connectFault(error: unknown, user: string): DataApiFault {
   return new DataApiFault('DatabaseUnavailableException', message)
 }
 
-/** A statement failed. The text is laid out as AWS's driver does it: the only place where clients find number and SQLSTATE. */
+/** Converts a statement error. Matches AWS's message format because clients parse the error number and SQLSTATE from it. */
 export function statementFault(error: unknown): DataApiFault {
   const known = error as ServerError
-  // 1053: the server is going down; 1927, 4031: it closed the connection
+  // 1053 means the server is shutting down. 1927 and 4031 mean it closed the connection.
   if (known.sqlMessage === undefined || [1053, 1927, 4031].includes(known.errno ?? 0)) {
-    // the connection broke while the statement ran: nobody knows what became of it
+    // The connection was lost during the statement, so its outcome is unknown.
     return new DataApiFault('DatabaseErrorException', 'Communications link failure; Error code: 0; SQLState: 08S01')
   }
   return new DataApiFault('DatabaseErrorException', inWords(known))

@@ -8,7 +8,7 @@ const type = (name: string, kind: ResultType['kind'], jdbcType: number, precisio
   precision,
 })
 
-/** By the protocol's number of a type, with the names of the driver behind the service. */
+/** Maps MySQL protocol type codes to the types that the Data API's JDBC driver reports. */
 const TYPES: ReadonlyMap<number, ResultType> = new Map([
   [0, type('DECIMAL', 'decimal', 3)],
   [1, type('TINYINT', 'long', -6, 3)],
@@ -37,7 +37,7 @@ const TYPES: ReadonlyMap<number, ResultType> = new Map([
 const BINARY = 63
 const UNSIGNED_FLAG = 32
 
-/** A TINYINT(1) is a boolean to the driver, and text in the character set `binary` bytes. */
+/** Like the Data API's driver, treats TINYINT(1) as a boolean and text in the `binary` character set as a blob. */
 export function resultType({ columnType = 253, columnLength, characterSet, flags }: FieldPacket): ResultType {
   if ((columnType === 1 || columnType === 16) && columnLength === 1)
     return type(columnType === 1 ? 'BOOLEAN' : 'BIT', 'boolean', -7, 1)

@@ -3,7 +3,7 @@ import { DataApiFault } from '../shared/fault.js'
 import { parametersFor, type Parameter } from '../shared/parameters.js'
 import { parseSqlText } from '../../../db/pg/sql-text.js'
 
-/** The type that a hint gives to a string, and the form that the service demands where it demands one. */
+/** The PostgreSQL type for each type hint, and the format that the Data API requires, if any. */
 const HINTS = {
   DATE: { type: 'date', form: /^\d{4}-\d\d-\d\d$/ },
   DECIMAL: { type: 'numeric', form: undefined },
@@ -14,8 +14,8 @@ const HINTS = {
 } as const
 
 /**
- * Writes the statement as PostgreSQL takes it, every parameter cast to the type that its wire form has. So text does not
- * turn into a uuid or a timestamp by itself, as it would with an ordinary driver. Only null has no type.
+ * Converts named parameters to positional ones and casts each to the type specified in the request. Unlike with a regular driver,
+ * strings aren't implicitly converted to UUIDs or timestamps. Only a null without a type hint is untyped.
  */
 export function bindParameters(sql: string, parameters: readonly Parameter[]): BoundStatement {
   const parsed = parseSqlText(sql, new Set(parameters.map(({ name }) => name)))

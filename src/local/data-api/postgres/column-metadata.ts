@@ -2,10 +2,10 @@ import type { FieldDef, PoolClient } from 'pg'
 import type { ResultColumn } from '../shared/result.js'
 import { run } from './run.js'
 
-/** The service calls a column with a sequence by its pseudo type. */
+/** The Data API reports sequence-backed columns using their serial pseudo-type. */
 const SERIAL_TYPES: Readonly<Record<string, string>> = { int2: 'smallserial', int4: 'serial', int8: 'bigserial' }
 
-/** The `columnMetadata` of an answer: what the driver below the service reports of each column. */
+/** Builds a response's `columnMetadata` to match what the Data API's JDBC driver reports. */
 export async function columnMetadata(
   client: PoolClient,
   columns: readonly ResultColumn[],
@@ -29,7 +29,7 @@ export async function columnMetadata(
     const from = origin.get(`${field?.tableID ?? 0}.${field?.columnID ?? 0}`)
     const isNumber = type.kind === 'long' || type.kind === 'double' || type.kind === 'decimal'
     const serialType = from?.isSerial === true ? SERIAL_TYPES[type.name] : undefined
-    // The modifier of numeric(p, s) is 4 more than p in the upper and s in the lower 16 bits.
+    // The type modifier for numeric(p, s) is ((p << 16) | s) + 4.
     const digits = type.kind === 'decimal' ? Math.max((field?.dataTypeModifier ?? 0) - 4, 0) : undefined
     return {
       arrayBaseColumnType: 0,

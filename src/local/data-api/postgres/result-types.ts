@@ -18,7 +18,7 @@ const array = (name: string, element: NonNullable<ResultType['element']>): Resul
 
 const ENDLESS = 2_147_483_647
 
-/** By type OID, which is fixed for built-in types. Those not listed are unsupported, except for enums. */
+/** Result types keyed by OID, which is stable for built-in types. Unlisted types are unsupported, except for enums. */
 export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [16, type('bool', 'boolean', -7, 1)],
   [17, type('bytea', 'blob', -2, ENDLESS)],
@@ -49,13 +49,13 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [1021, array('_float4', 'double')],
   [1022, array('_float8', 'double')],
   [1231, array('_numeric', 'string')],
-  // The service refuses these under names of its own.
+  // These types are unsupported, but are listed so that errors use the same type names as AWS.
   [18, type('"CHAR"', undefined, 1111, 0)],
   [790, type('MONEY', undefined, 1111, 0)],
   [1186, type('INTERVAL', undefined, 1111, 0)],
 ])
 
-/** A type that is not in the table: users' enums travel as strings, nothing else does. */
+/** Describes a type that isn't in `RESULT_TYPES`. Enums are returned as strings, and all other types are unsupported. */
 export function userType(name: string, isEnum: boolean): ResultType {
   return type(name, isEnum ? 'string' : undefined, isEnum ? 12 : 1111, ENDLESS)
 }

@@ -1,6 +1,6 @@
 import type { PoolClient, QueryResult } from 'pg'
 
-/** Runs one statement over the extended protocol, which takes no second one, and leaves every value as text. */
+/** Runs a statement and returns all values as text. Uses the extended protocol so that multiple statements are rejected. */
 export function run(
   client: PoolClient,
   text: string,

@@ -9,7 +9,7 @@ export interface DatabaseServer {
   readonly port: number
 }
 
-/** A statement with its parameters, as the database's driver takes it. */
+/** A statement and its parameters, in the format that the database driver expects. */
 export interface BoundStatement {
   readonly text: string
   readonly values: readonly (string | number | boolean | Buffer | null)[]
@@ -17,7 +17,7 @@ export interface BoundStatement {
 
 export interface StatementResult {
   readonly updatedRows: number
-  /** This is empty if the statement returns no rows. */
+  /** Empty if the statement doesn't produce a result set. */
   readonly columns: readonly ResultColumn[]
   readonly rows: readonly TextRow[]
   /** The id that an INSERT generated, if the database reports it. */
@@ -25,30 +25,30 @@ export interface StatementResult {
 }
 
 export interface Connection {
-  /** The database's id of the connection, which `cancel` takes. */
+  /** The server's connection ID, to pass to `cancel`. */
   readonly id: number
-  /** True once the server or the network has ended it. */
+  /** Returns whether the connection was closed by the server or a network failure. */
   readonly isBroken: () => boolean
   /** Runs one statement. Throws `DataApiFault`. */
   run(statement: BoundStatement): Promise<StatementResult>
   /** Throws `DataApiFault`. */
   control(sql: 'BEGIN' | 'COMMIT' | 'ROLLBACK'): Promise<void>
-  /** `columnMetadata` of an answer: what the driver below the service reports of each column. */
+  /** Builds a response's `columnMetadata` to match what the Data API's JDBC driver reports. */
   metadata(result: StatementResult): Promise<readonly unknown[]>
   /** Resets the connection and returns it to the pool, or closes it if it cannot be reset. It never throws. */
   release(): void
-  /** Closes it; the server rolls back what was open. */
+  /** Closes the connection, which rolls back any open transaction. */
   destroy(): void
 }
 
 /** The database behind the Data API. */
 export interface Backend {
-  /** Writes the parameters into a statement. Throws `DataApiFault`. */
+  /** Binds parameters to a statement. Throws `DataApiFault`. */
   bind(sql: string, parameters: readonly Parameter[]): BoundStatement
   endsWithSemicolon(sql: string): boolean
-  /** Throws `DataApiFault`: invalid login, no such database, database unavailable. */
+  /** Throws `DataApiFault` if the credentials are invalid or the database is missing or unavailable. */
   open(login: DatabaseLogin, database: string): Promise<Connection>
-  /** Cancels what the connection is running, if it still runs. Never throws. */
+  /** Cancels the connection's current statement, if any. Never throws. */
   cancel(login: DatabaseLogin, database: string, id: number): Promise<void>
   close(): Promise<void>
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { ServiceResponse } from '../../shared/service.js'
 
-/** Names that the SDK knows, and those the service answers without having modelled them; with their HTTP status. */
+/** The HTTP status for each Data API error, including errors that aren't modeled in the SDK. */
 const STATUS = {
   DatabaseErrorException: 400,
   DatabaseUnavailableException: 504,
@@ -22,7 +22,7 @@ const STATUS = {
 
 export type DataApiFaultName = keyof typeof STATUS
 
-/** An error as the Data API answers it. 5xx ones carry no message, as there. */
+/** A Data API error. As on AWS, 5xx responses don't include the message. */
 export class DataApiFault extends Error {
   readonly fault: DataApiFaultName
   readonly dbConnectionId: number | undefined

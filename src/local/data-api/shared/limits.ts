@@ -1,8 +1,8 @@
-/** The limits of the Data API. Tests lower them, and users get the real ones. */
+/** The Data API's limits. Only tests override the real values. */
 export interface DataApiLimits {
-  /** A statement that runs longer is cancelled. Default 45,000. */
+  /** How long a statement can run before it's canceled. The default is 45,000. */
   readonly statementTimeoutMs: number
-  /** A transaction without a call for so long is rolled back. Default 180,000. */
+  /** How long a transaction can be idle before it's rolled back. The default is 180,000. */
   readonly transactionIdleMs: number
   /** The maximum size of one row's data. The default is 65,536. */
   readonly maxRowBytes: number

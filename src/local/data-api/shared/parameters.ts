@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { DataApiFault } from './fault.js'
 
-/** `parseBody` keeps the digits as text, because a JavaScript number would lose those beyond 2^53. */
+/** `parseBody` passes longs as strings because JavaScript numbers lose precision beyond 2^53. */
 const long = z.union([z.string().regex(/^-?\d+$/), z.int().transform(String)])
 
 export const parameterSchema = z.object({
@@ -41,7 +41,10 @@ export function parametersFor(names: readonly string[], parameters: readonly Par
   })
 }
 
-/** Reads a request. JSON numbers of `longValue` become text on the way; in a string its quotes would be escaped. */
+/**
+ * Parses a request, quoting each `longValue` first to preserve precision. The pattern can't match inside a JSON string because
+ * quotes are escaped there.
+ */
 export function parseBody(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString('utf8').replaceAll(/("longValue"\s*:\s*)(-?\d+)(?=\s*[,}])/g, '$1"$2"'))

@@ -5,9 +5,9 @@ import type { DataApiLimits } from './limits.js'
 export type FieldKind = 'boolean' | 'long' | 'double' | 'decimal' | 'string' | 'json' | 'time' | 'blob' | 'array'
 
 export interface ResultType {
-  /** The database's name of the type. */
+  /** The type name in the database. */
   readonly name: string
-  /** This is undefined if the Data API does not return such values. */
+  /** Undefined if the Data API doesn't support this type in results. */
   readonly kind: FieldKind | undefined
   /** The number in java.sql.Types; 1111 is OTHER. */
   readonly jdbcType: number
@@ -20,7 +20,7 @@ export interface ResultType {
 export interface ResultColumn {
   readonly name: string
   readonly type: ResultType
-  /** Only MySQL says this with the result. */
+  /** Only set on MySQL, which includes nullability in the result. */
   readonly isNullable?: boolean
 }
 
@@ -34,7 +34,7 @@ export type TextRow = readonly (string | null)[]
 
 const unsupported = (message: string): DataApiFault => new DataApiFault('UnsupportedResultException', message)
 
-/** Refuses what the Data API does not return: types it does not know, rows or answers that are too large. */
+/** Rejects results that the Data API can't return: unsupported types, and oversized rows or responses. */
 export function checkResult(columns: readonly ResultColumn[], rows: readonly TextRow[], limits: DataApiLimits): void {
   for (const { type } of columns) {
     if (type.kind === undefined) throw unsupported(`The result contains the unsupported data type ${type.name}.`)
@@ -49,14 +49,14 @@ export function checkResult(columns: readonly ResultColumn[], rows: readonly Tex
   }
 }
 
-/** Builds the JSON text directly, because a JavaScript number would lose digits of an int8. */
+/** Builds the JSON text directly because JavaScript numbers can't represent every int8. */
 export function encodeRecords(columns: readonly ResultColumn[], rows: readonly TextRow[], options: ResultOptions): string {
   const encoders = columns.map((column) => fieldEncoder(column, options))
   const records = rows.map((row) => `[${row.map((text, index) => field(text, encoders[index])).join(',')}]`)
   return `[${records.join(',')}]`
 }
 
-/** The value of `formattedRecords`: a JSON text with one object a row. */
+/** Builds `formattedRecords`, a JSON array with one object per row. */
 export function formatRecords(columns: readonly ResultColumn[], rows: readonly TextRow[], options: ResultOptions): string {
   const encoders = columns.map((column) => valueEncoder(column, options))
   const names = columns.map(({ name }) => JSON.stringify(name))
@@ -129,7 +129,7 @@ const encodeDouble: Encode = (text) => (Number.isFinite(Number(text)) ? String(N
 /** Removes the spaces outside of strings. */
 const encodeJson: Encode = (text) => JSON.stringify(text.replaceAll(/("(?:[^"\\]|\\.)*")|\s+/g, '$1'))
 
-/** The session is in UTC. The service leaves out the zone, and gives a fraction three or six digits. */
+/** Like the Data API, omits the time zone (always UTC) and pads fractional seconds to three or six digits. */
 function encodeTime(text: string): string {
   if (text.endsWith('infinity')) throw new DataApiFault('InternalFailure', '')
   return JSON.stringify(
@@ -144,7 +144,7 @@ const ARRAYS = {
   string: { member: 'stringValues', encode: (text: string) => JSON.stringify(text) },
 } as const
 
-/** `{1,2,"a b",NULL}`, an array of one dimension. */
+/** Converts a one-dimensional array literal, such as `{1,2,"a b",NULL}`, to JSON. */
 function encodeArray(text: string, element: keyof typeof ARRAYS): string {
   const { encode } = ARRAYS[element]
   const elements = [...text.matchAll(/[{,](?:"((?:[^"\\]|\\[^])*)"|([^{},"]+))/g)].map(([, quoted, plain]) => {
