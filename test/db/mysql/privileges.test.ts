@@ -17,7 +17,7 @@ afterAll(() => api.query(`DROP USER IF EXISTS ${migrator}, ${relay}`))
 
 it("a user with the documented privileges can migrate, and create and check the functions' users", async () => {
   await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any'`)
-  const grants = documentSql('docs/reference/security.md', '### Another user for the migration, on MySQL', schema)
+  const grants = documentSql('docs/reference/security.md', '### Use a dedicated migration user on MySQL', schema)
   expect(grants).toContain('migrator')
   const own = grants.replaceAll('migrator', migrator).replaceAll('shop.', `${api.database}.`)
   await api.query(`CREATE TABLE ${api.database}.outbox (id int PRIMARY KEY)`)

@@ -52,7 +52,7 @@ export const libraries: readonly Library[] = [
       {
         versions: '3',
         checks: ['late-part', 'late-nested-part', 'part-after-error'],
-        stated: 'With version 3, a late part of `Promise.all` can commit after a timeout or an error',
+        stated: 'With version 3, a statement still pending in `Promise.all` can commit after a timeout or an error',
       },
     ],
   },

@@ -286,7 +286,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
       await expect(write(billing, own)).rejects.toThrow(/denied/)
       await write(orders, shared)
 
-      await query(documentSql('docs/reference/security.md', '### Switch off the shared roles', orders).replace(';', ''))
+      await query(documentSql('docs/reference/security.md', '### Disable the shared roles', orders).replace(';', ''))
       const steps = [
         () => converge(orders),
         () => runScript(schemaSql({ schema: orders, engine, from: released.schemaVersion })),
