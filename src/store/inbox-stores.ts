@@ -3,5 +3,5 @@ import type { InboxStore } from './shared/inbox-port.js'
 import { inboxStore as mysql } from './mysql/inbox.js'
 import { inboxStore as postgres } from './postgres/inbox.js'
 
-/** This is separate from `engines`, so that a consumer's bundle does not contain the SQL of the relay and the operator. */
+/** Separate from `engines` to keep relay and operator SQL out of consumer bundles. */
 export const inboxStores: Readonly<Record<EngineName, InboxStore>> = { postgres, mysql }

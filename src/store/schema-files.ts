@@ -8,28 +8,28 @@ import { earlierMysqlGrants, type Manifest } from './shared/manifest.js'
 import type { SchemaDefinition, SchemaFile } from './schema/port.js'
 import type { StatementEffect } from './schema/statements.js'
 
-/** The text of an SQL file, as the database gets it. */
+/** A SQL file's contents as sent to the database. */
 export interface SqlSource {
-  /** The path under which `migrations` and the manifest record it. It leaves out a function's feature, so the file may move. */
+  /** The path recorded in `migrations` and the manifest. It omits the feature folder so that function files can be moved. */
   readonly path: string
-  /** Where the file is, below the engine's folder. */
+  /** The actual path, relative to the engine's folder. */
   readonly file: string
   readonly text: string
 }
 
-/** The files of one engine, each group in the order of its names. */
+/** An engine's SQL files, sorted by name within each group. */
 export type SqlSources = Readonly<Record<'migrations' | 'functions' | 'grants' | 'inbox', readonly SqlSource[]>>
 
-// Paths are relative to this module, because the bundled handler has copies of these files beside it.
+// Resolve paths relative to this module because the files are copied next to the bundled handler.
 const locate = (path: string): URL => new URL(`./${path}`, import.meta.url)
 
-/** A build has its copy of the manifest beside this module, and the sources have the original in `generated/`. */
+/** Reads the copy next to this module in a build, or the original in `generated/` when running from source. */
 export function readManifest(): Manifest {
   const copy = locate('manifest.json')
   return JSON.parse(readFileSync(existsSync(copy) ? copy : locate('../../generated/manifest.json'), 'utf8')) as Manifest
 }
 
-/** Reads a step of the takeover of format 1, which exists only on PostgreSQL. */
+/** Reads the SQL for a format 1 takeover step. PostgreSQL only. */
 export const readTakeoverSql = (name: string): string => readFileSync(locate(`postgres/takeover/${name}.sql`), 'utf8')
 
 /** Lists the SQL files in a folder and its subfolders, in the order of their base names. */
@@ -45,7 +45,7 @@ export const listFunctionFiles = (engine: EngineName): readonly string[] => list
 export function readSqlSources(engine: EngineName, routineNames: Manifest['mysqlRoutines']): SqlSources {
   const { withInstalledNames } = engines[engine].migration
   const read = (file: string): SqlSource => {
-    // A checkout with CRLF line endings gives the same checksum.
+    // Normalize line endings so that CRLF doesn't change the checksum.
     const text = readFileSync(locate(`${engine}/${file}`), 'utf8').replaceAll('\r\n', '\n')
     if (!file.startsWith('functions/')) return { path: file, file, text }
     return { path: `functions/${basename(file)}`, file, text: withInstalledNames?.(text, routineNames) ?? text }
@@ -61,7 +61,7 @@ export function readSqlSources(engine: EngineName, routineNames: Manifest['mysql
 
 type FileReader = (group: keyof SqlSources) => readonly SchemaFile[]
 
-/** The files belong to the package, so a process reads and splits them only once. */
+/** The files ship with the package, so each process only reads and splits them once. */
 const readers: Partial<Record<EngineName, FileReader>> = {}
 
 const readFiles = (engine: EngineName): FileReader => (readers[engine] ??= createReader(engine))
@@ -94,7 +94,7 @@ export const allFiles = ({ migrations, functions, grants }: SchemaDefinition): r
 /** The numbered migrations of the outbox, in order. They are frozen once released. */
 export const readMigrations = (engine: EngineName = 'postgres'): readonly SchemaFile[] => readSchemaDefinition(engine).migrations
 
-/** The function files, followed by the file of grants. */
+/** The function files, followed by the grants file. */
 export const readFunctions = (engine: EngineName = 'postgres'): readonly SchemaFile[] =>
   allFiles(readSchemaDefinition(engine)).filter(({ version }) => version === null)
 

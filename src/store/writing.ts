@@ -5,12 +5,12 @@ import type { EngineName } from './shared/engine-name.js'
 import { columnsOf } from './shared/events-json.js'
 import type { NewEventRow, TransactionTrace, Writing } from './shared/writing-port.js'
 
-/** This is separate from `engines`, so that a service's bundle does not contain the SQL of the relay and the operator. */
+/** Separate from `engines` to keep relay and operator SQL out of service bundles. */
 export const writingOn: Readonly<Record<EngineName, Writing>> = { postgres, mysql }
 
 /**
- * Returns what shows later whether a transaction committed, or undefined if that cannot be determined. It is no part of
- * `Writing`, so that only the bundles of the Data API contain it.
+ * Returns a query that can later verify whether a transaction committed, or undefined if that isn't possible. Separate from
+ * `Writing` so that it's only included in Data API bundles.
  */
 export function commitProofOf(trace: TransactionTrace, schema: string): CommitProof | undefined {
   if (trace.postgres !== undefined) return proofOnPostgres(trace, schema)
@@ -18,8 +18,8 @@ export function commitProofOf(trace: TransactionTrace, schema: string): CommitPr
 }
 
 /**
- * Builds an `INSERT ... VALUES` for one event, which the database parses and plans much faster than the statement for a list.
- * It fails if it is repeated. Returns undefined for an event that needs the conflict handling or the time conversion of that one.
+ * Builds a single-row `INSERT ... VALUES`, which is much faster to parse and plan than the batch statement but fails if retried.
+ * Returns undefined if the event needs the batch statement's conflict handling or timestamp conversion.
  */
 export function plainInsert(event: NewEventRow, quotedSchema: string): SqlStatement | undefined {
   if (event.idempotencyKey !== undefined || event.availableAt !== undefined) return undefined

@@ -1,16 +1,16 @@
-/** Counts events for each destination. */
+/** Event counts per destination. */
 export type DestinationCounts = readonly { readonly destination: string; readonly events: number }[]
 
-/** Counts the events of an action or of its preview. */
+/** The number of events that an action changed, or would change in a preview. */
 export interface ActionCounts {
   readonly events: number
   /** For a reroute or replay, these are the targets. */
   readonly destinations?: DestinationCounts
-  /** These are the destinations that the events of a reroute leave. */
+  /** For a reroute, the destinations that the events are moved from. */
   readonly sources?: DestinationCounts
 }
 
-/** Adds up the counts of two sets of events. A count by destination is left out unless both have it. */
+/** Sums two sets of counts. Per-destination counts are omitted unless both sets include them. */
 export function addCounts(first: ActionCounts, second: ActionCounts): ActionCounts {
   return {
     events: first.events + second.events,

@@ -1,4 +1,5 @@
-// Chooses an action's events one page at a time, so that no statement reads the whole queue or all receipts of a period.
+// Selects an action's events one page at a time so that no single statement scans the whole queue or a whole time range of
+// receipts.
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { isSchemaBehind } from '../meta/schema-version.js'
@@ -20,8 +21,8 @@ export async function* pagesOf(
   options?: PagingOptions,
 ): AsyncGenerator<ActionFilter, void, void> {
   if (await namesFewEvents(executor, schema, whole, options)) return yield whole
-  // This key or aggregate has too many events to start at its index on `events`. Any `part`, even one without bounds, makes the
-  // search start at the queue or the receipts instead.
+  // This key or aggregate has too many events to search through its index on `events`. Setting `part`, even without bounds, makes
+  // the search start from the queue or the receipts instead.
   const filter = (whole.aggregateId ?? whole.orderingKey) === undefined ? whole : { ...whole, part: {} }
   if (action === 'replay') return yield* pagesOfPeriod(executor, schema, filter, options)
   for await (const page of queuePages(executor, schema, options)) {
@@ -40,7 +41,7 @@ async function* pagesOfPeriod(
   const { quoted, dialect } = await engineOf(executor, options)
   const pageRows = options?.pageRows ?? PAGE_RECEIPTS
   if (filter.status === 'discarded') {
-    // Discards have their own index, so a few of them need no pages, however many deliveries lie between them.
+    // Discards have a dedicated index, so a small number of them doesn't need paging, regardless of the number of deliveries.
     const sql = `SELECT 1 AS found FROM ${quoted(schema)}.receipts r WHERE r.outcome = 'discarded' LIMIT 1 OFFSET ${pageRows}`
     if ((await executor.execute({ sql, repeatable: true }, options)).rows.length === 0) return yield filter
   }
@@ -52,7 +53,7 @@ async function* pagesOfPeriod(
   const { fromMs: periodFromMs = 0, untilMs = Infinity } = filter
   for (let fromMs = periodFromMs; ;) {
     const [next] = (await executor.execute({ sql, parameters: { from_ms: fromMs }, repeatable: true }, options)).rows
-    // A page has at least one millisecond, however many receipts share it.
+    // Advance by at least one millisecond, even if more than a page of receipts share that timestamp.
     const endMs = next === undefined ? Infinity : Math.max(integer(next, 'at_ms'), fromMs + 1)
     if (endMs >= untilMs) return yield fromMs === periodFromMs ? filter : { ...filter, periodFromMs, fromMs }
     yield { ...filter, periodFromMs, fromMs, untilMs: endMs }
@@ -60,7 +61,7 @@ async function* pagesOfPeriod(
   }
 }
 
-/** Returns the filter for the next batch of an action. If the action has pages, it lists the ids of that batch. */
+/** Returns the filter for an action's next batch. If the action is paged, the filter lists the batch's event IDs. */
 export async function filterOfBatch(
   executor: SqlExecutor,
   schema: string,
@@ -69,7 +70,7 @@ export async function filterOfBatch(
 ): Promise<ActionFilter> {
   const { action, filter: whole, maxRows } = batch
   const { dialect } = await engineOf(executor, options)
-  // Unless the pages come in the action's own order, the first events may be in any of them.
+  // We can only stop early if the pages are sorted in the action's order. Otherwise, any page could contain the first events.
   const isInOrder =
     action === 'replay'
       ? whole.status !== 'discarded'
@@ -92,7 +93,7 @@ export async function filterOfBatch(
   return { ...whole, ids: [...new Set(ids)] }
 }
 
-/** Selects the ids of an action's events in its order, once for each destination. */
+/** Returns an action's event IDs in processing order. An ID appears once per destination. */
 export async function chooseIds(
   executor: SqlExecutor,
   schema: string,
@@ -106,10 +107,10 @@ export async function chooseIds(
 }
 
 /**
- * Adds to a reroute's events the earlier ones of their keys that are in one page, and returns the oldest of them all.
+ * Extends a reroute batch with any earlier events in one page that have the same keys, and returns the oldest `maxRows` events.
  *
- * Each page has a snapshot of its own. An event that was in flight or uncommitted when its page was read would otherwise be
- * overtaken by the rest of its key.
+ * Each page is read from a different snapshot. Without this step, an event that was in flight or uncommitted when its page was
+ * read could be delivered after later events with the same key.
  */
 async function withEarlierEvents(
   executor: SqlExecutor,
@@ -122,7 +123,7 @@ async function withEarlierEvents(
   const outbox = quoted(schema)
   const parameters: Record<string, SqlParameter> = { chosen: JSON.stringify(ids), to: filter.to ?? null }
   const matches = `${conditionsFor(filter, parameters, dialect).ofQueue(outbox)} AND s.destination <> :to`
-  // Without the hint, MySQL would read each whole key. To PostgreSQL, it is a comment.
+  // Without the hint, MySQL would read every event for each key. PostgreSQL ignores it.
   const sql = `WITH chosen AS (
       SELECT s.event_id, s.destination, s.ordering_key, s.seq
       FROM ${outbox}.queue s

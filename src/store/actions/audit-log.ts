@@ -8,28 +8,27 @@ import type { PagingOptions } from '../paging/keyset-pages.js'
 import type { ActionCounts, DestinationCounts } from './action-counts.js'
 import type { RefusedRowFilter } from '../adoption/refused-rows.js'
 
-/** Describes one entry of the audit log. */
 export interface AuditEntry {
   readonly id: number
   readonly atMs: number
   readonly actor: string
   readonly action: string
   readonly reason: string
-  /** An erasure has no filter. Its progress is here instead, and `by` names the field of its selector. */
+  /** For an erasure, this contains the progress instead of a filter, and `by` is the selector's field name. */
   readonly filter: ActionFilter & RefusedRowFilter & Partial<ErasureProgress> & { readonly by?: string }
   readonly events: number
 }
 
 export interface AuditSearch {
-  /** This text is searched for in the actor, action, reason and filter, ignoring case. */
+  /** Case-insensitive text to search for in the actor, action, reason and filter. */
   readonly search?: string | undefined
   /** Maximum number of entries, from 1 to 500. */
   readonly limit: number
 }
 
-/** A filter can list any number of ids. A longer one than this would not fit into a row of the Data API, and is read in parts. */
+/** A filter can list any number of IDs. Larger filters are read in chunks to fit the Data API's row size limit. */
 const MAX_INLINE_FILTER_BYTES = 48_000
-/** A search reads this many entries in one statement. */
+/** Number of entries to search per statement. */
 const PAGE_ENTRIES = 10_000
 const filterText = `CONCAT(a.filter, '')`
 
@@ -46,7 +45,7 @@ export async function searchAuditLog(
   options?: PagingOptions,
 ): Promise<readonly AuditEntry[]> {
   const { quoted, dialect } = await engineOf(executor, options)
-  // People know these two actions as a retry.
+  // Operators know both of these actions as "retry", so make them searchable by that name.
   const isRetry = `a.action = 'redrive' OR a.action = 'send' AND ${dialect.jsonText('a.filter', 'status')} = 'pending'`
   const searched = `CONCAT_WS(' ', a.actor, a.action, a.reason, ${dialect.asText('a.filter')}, CASE WHEN ${isRetry} THEN 'retry' END)`
   const found = search === undefined ? 'true' : `POSITION(:search IN LOWER(${searched})) > 0`
@@ -89,7 +88,7 @@ export async function searchAuditLog(
   return entries
 }
 
-/** Lists the events that an entry of the audit log changed. Its filter cannot tell, because they no longer match it. */
+/** Lists the events changed by an audit entry. Rerunning its filter wouldn't work because the events no longer match it. */
 export async function readAuditedEventIds(
   executor: SqlExecutor,
   schema: string,
@@ -105,7 +104,7 @@ export async function readAuditedEventIds(
   return rows.map((row) => text(row, 'id'))
 }
 
-/** Counts the events that a request changed at each destination, and for a reroute also at those that they left. */
+/** Counts the events that a request changed per destination. For a reroute, also counts them per source. */
 export async function readAuditedCounts(
   executor: SqlExecutor,
   schema: string,
@@ -120,7 +119,7 @@ export async function readAuditedCounts(
     const counts = await readAllRows(executor, statement, ['destination'])
     return counts.map((row) => ({ destination: text(row, 'destination'), events: integer(row, 'events') }))
   }
-  // The audit log has only a reroute's target. The limit makes this one lookup for each event.
+  // The audit log only records a reroute's target, so read the sources from the receipts. LIMIT forces one lookup per event.
   const left = `(SELECT DISTINCT a.id, t.event_id FROM ${audited}) moved
     CROSS JOIN LATERAL (
       SELECT r.destination FROM ${outbox}.receipts r WHERE r.event_id = moved.event_id AND r.act_id = moved.id LIMIT 1000

@@ -1,24 +1,24 @@
-// Another reroute or a new route can move events while a reroute sweeps the queue. Such events keep their `seq`, so they can then
-// lie outside the sweep's sources, or far behind its position.
+// While a reroute is sweeping the queue, another reroute or a new route can move events. Moved events keep their `seq`, so they
+// can end up outside the sweep's sources or far behind its cursor.
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { databaseNowMs } from '../monitor/doctor.js'
 import { readRoutes } from '../routing/recorded-routing.js'
 import { text } from '../shared/row.js'
 
-/** Lists the destinations to which an event can be moved, with the configured ones first. */
+/** Lists the destinations that events can be moved to, configured destinations first. */
 export async function readPossibleTargets(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
   const { quoted } = await engineOf(executor)
   const sql = `SELECT name FROM ${quoted(schema)}.destinations WHERE name <> '' ORDER BY configured DESC, name`
   return (await executor.execute({ sql, repeatable: true })).rows.map((row) => text(row, 'name'))
 }
 
-/** Returns a function that tells whether events may have been moved to a destination since its previous call. */
+/** Returns a function that checks whether events may have been moved to a destination since it was last called. */
 export async function watchArrivals(executor: SqlExecutor, schema: string, destination: string): Promise<() => Promise<boolean>> {
   if (destination === '') return () => Promise.resolve(false)
   const { quoted, dialect } = await engineOf(executor)
-  // Relays route the oldest unrouted events first. Those written after the routes were read have no route, and will not move.
-  // MySQL's lease_events.sql explains NO_ICP and the condition on `bytes`.
+  // Relays route the oldest unrouted events first. Ignore events written after we read the routes, since they don't match any
+  // route and won't move. For NO_ICP and the `bytes` condition, see MySQL's lease_events.sql.
   const nextToRoute = `SELECT /*+ INDEX(s queue_next) NO_ICP(s) */ s.seq
     FROM ${quoted(schema)}.queue s
     WHERE s.destination = '' AND s.suspect = FALSE AND s.next_at <= ${dialect.timestamp(':routes_ms')} AND s.bytes >= 0

@@ -4,7 +4,7 @@ import type { PauseChange } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../shared/read-committed.js'
 import { boolean, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
-/** A destination that an operator or a deployment has paused. Actor and time are null if its audit entry is unavailable. */
+/** A destination paused by an operator or a deployment. The actor and time are null if the audit entry is unavailable. */
 export interface OperatorPause {
   readonly destination: string
   readonly reason: string
@@ -12,7 +12,7 @@ export interface OperatorPause {
   readonly atMs: number | null
 }
 
-/** Pauses or resumes a destination, with an entry in the audit log. Returns false if it was in that state already. */
+/** Pauses or resumes a destination and writes an audit entry. Returns false if it was already in that state. */
 export async function setPaused(
   executor: SqlExecutor,
   schema: string,
@@ -24,7 +24,7 @@ export async function setPaused(
   return boolean(single(rows), 'changed')
 }
 
-/** Tells whether the audit log has the entry of a request. */
+/** Returns whether the audit log contains an entry for a request. */
 export async function wasRequested(
   executor: SqlExecutor,
   schema: string,
@@ -37,7 +37,7 @@ export async function wasRequested(
   return (await executor.execute({ sql, parameters, repeatable: true }, options)).rows.length > 0
 }
 
-/** Lists the destinations that operators or deployments have paused, by name. */
+/** Lists the destinations paused by operators or deployments, sorted by name. */
 export async function readOperatorPauses(
   executor: SqlExecutor,
   schema: string,

@@ -7,7 +7,7 @@ import { text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
 import { pagesOf } from './action-pages.js'
 
-/** Lists the destinations at which relays will try a matching event again. An event behind an open circuit counts too. */
+/** Lists the destinations where relays will retry a matching event, including events waiting on an open circuit breaker. */
 export async function findRetriedDestinations(
   executor: SqlExecutor,
   schema: string,
@@ -18,7 +18,7 @@ export async function findRetriedDestinations(
   const names = new Set<string>()
   for await (const page of pagesOf(executor, schema, { filter: { ...filter, status: 'pending' } })) {
     const parameters: Record<string, SqlParameter> = {}
-    // An event without next_at waits for an earlier event of its key.
+    // A null next_at means that the event is waiting for an earlier event with the same key.
     const sql = `SELECT d.name
       FROM ${outbox}.destinations d
       JOIN (

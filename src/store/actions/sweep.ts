@@ -1,5 +1,5 @@
-// A sweep reads the queue once, and hands out an action's events in batches. A search for the oldest events would read the whole
-// queue for each batch, because PostgreSQL has no index by `seq`.
+// A sweep reads the queue once and yields an action's events in batches. Repeatedly searching for the oldest events would scan
+// the whole queue per batch because `seq` isn't indexed on PostgreSQL.
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { readHighestSeq } from '../paging/keyset-pages.js'
@@ -10,7 +10,7 @@ import { conditionsFor } from '../shared/search.js'
 import { countQueued } from './actions.js'
 import { readPossibleTargets, watchArrivals } from './concurrent-moves.js'
 
-/** One statement merges the queues of all sources, and the Data API limits its length. */
+/** All source queues are merged in a single statement, which must fit the Data API's limit on SQL length. */
 export const MAX_SWEPT_SOURCES = 100
 const HEAD_OF_KEY = '-9223372036854775807'
 const END_OF_KEY = '9223372036854775807'
@@ -21,18 +21,18 @@ type Parameters = Record<string, SqlParameter>
 interface Sweep extends Batch {
   readonly queue: string
   readonly dialect: SqlDialect
-  /** The condition that a row `s` matches the filter. */
+  /** SQL condition that applies the filter to row `s`. */
   readonly matches: string
   readonly read: (sql: string, parameters: Parameters) => Promise<readonly SqlRow[]>
 }
 
-/** Tells a reroute's sweep about the events that others move meanwhile. */
+/** Lets a reroute sweep detect concurrently moved events. */
 interface Moves {
   readonly hasArrivals?: () => Promise<boolean>
   readonly readTargets?: () => Promise<readonly string[]>
 }
 
-/** The rows that each action takes in the order of their ids. The action checks its exact conditions under its locks. */
+/** The rows that each action processes in ID order. This is only a prefilter: the action rechecks after taking its locks. */
 const takenById: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
   discard: 's.ordering_key IS NULL',
   reroute: 's.ordering_key IS NULL',
@@ -42,7 +42,7 @@ const takenById: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
   send: 's.next_at IS NOT NULL',
 }
 
-/** Yields the batches of an action. The caller must apply each before it asks for the next. */
+/** Yields an action's batches. The caller must apply each batch before requesting the next. */
 export async function* sweepQueue(
   executor: SqlExecutor,
   schema: string,
@@ -59,14 +59,14 @@ export async function* sweepQueue(
     matches: filter.to === undefined ? matchesFilter : `s.destination <> :to AND ${matchesFilter}`,
     read: async (sql, own) => (await executor.execute({ sql, parameters: { ...values, ...own }, repeatable: true })).rows,
   }
-  // A discard keeps the order of a key too, so that it can be taken back one period at a time. The keys come first, because an
-  // event can leave its key, but never joins one.
+  // Discards also preserve per-key order so that they can be undone one time range at a time. Process keyed events first because
+  // a queued event can lose its ordering key but never gain one.
   if (action === 'reroute' || action === 'discard') {
     if (filter.destination !== undefined) {
       const moves = action === 'reroute' ? { hasArrivals: await watchArrivals(executor, schema, filter.destination) } : {}
       yield* byKey(sweep, [filter.destination], moves)
     } else {
-      // A newer event could follow one of its key at a destination that is not among these sources.
+      // Exclude newer events, which could be ordered after an event with the same key at a destination outside these sources.
       const matches = `${sweep.matches} AND s.seq <= ${(await readHighestSeq(executor, schema)) ?? 0}`
       const sources = (await countQueued(executor, schema, filter)).map(({ destination }) => destination)
       const moves = action === 'reroute' ? { readTargets: () => readPossibleTargets(executor, schema) } : {}
@@ -76,7 +76,7 @@ export async function* sweepQueue(
   yield* byId({ ...sweep, matches: `${sweep.matches} AND ${takenById[action]}` })
 }
 
-/** Takes one key after another, each in its order across all sources. Only the key at the end of a page spans two batches. */
+/** Processes one key at a time, in order across all sources. Only the last key in a page can span two batches. */
 async function* byKey(sweep: Sweep, destinations: readonly string[], moves: Moves): AsyncGenerator<Batch, void, void> {
   const isSource = (name: string): boolean => name !== sweep.filter.to
   let sources = destinations.filter(isSource)
@@ -93,7 +93,7 @@ async function* byKey(sweep: Sweep, destinations: readonly string[], moves: Move
       continue
     }
     const isWithinKey = from.seq !== HEAD_OF_KEY && from.seq !== END_OF_KEY
-    // The arrivals of the previous check count too, because they may have come after the previous page was read.
+    // Include arrivals from the previous check because they may have happened after the previous page was read.
     const hasArrivals = (await moves.hasArrivals?.()) ?? false
     const mustGoBack = isWithinKey && (hasArrivals || hadArrivals)
     hadArrivals = hasArrivals
@@ -101,19 +101,19 @@ async function* byKey(sweep: Sweep, destinations: readonly string[], moves: Move
       from = { ...from, seq: HEAD_OF_KEY }
       continue
     }
-    // The previous batch has skipped an event of this key that was in flight, so the rest must wait for the next sweep.
+    // If the previous batch skipped an in-flight event, the remaining events with this key must wait for the next sweep.
     if (sweep.action === 'reroute' && isWithinKey && (await sweep.read(leftBehind, parameters)).length > 0) {
       from = { ...from, seq: END_OF_KEY }
       continue
     }
-    // On MySQL, the last event's rows at the other sources may be in the next page. They move with it.
+    // On MySQL, the last event's rows for other sources can fall on the next page. Raise the limit so that they move together.
     if (ids.length > 0) yield batchOf({ ...sweep, maxRows: sweep.maxRows + sources.length - 1 }, ids)
     if (next === undefined) return
     from = { key: text(next, 'k'), seq: text(next, 'seq') }
   }
 }
 
-/** Builds the queries for the rows from `:key` and `:seq` on, and for a match in the page before them. */
+/** Builds one query for the rows starting at `:key` and `:seq`, and one that checks the preceding page for a skipped match. */
 function rangesOfKeys(
   sweep: Sweep,
   sources: readonly string[],
@@ -142,12 +142,12 @@ async function* byId(sweep: Sweep): AsyncGenerator<Batch, void, void> {
   }
 }
 
-/** `part` keeps the ids out of the filter in the audit log, which has them as the entry's events. */
+/** Setting `part` omits the IDs from the audited filter. The audit entry already lists them as its events. */
 function batchOf({ action, filter, maxRows }: Batch, ids: readonly string[]): Batch {
   return { action, filter: { ...filter, ids, part: {} }, maxRows }
 }
 
-/** Selects a page of an index's range, and one more row. To PostgreSQL, the hint is a comment. */
+/** Selects one page of an index range plus one extra row. PostgreSQL ignores the hint. */
 function firstRows({ queue, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
   return dialect.firstRows(
     `SELECT /*+ INDEX(s ${index}) */ s.* FROM ${queue} s WHERE ${condition} ORDER BY ${order}`,
@@ -155,14 +155,14 @@ function firstRows({ queue, dialect, maxRows }: Sweep, index: string, condition:
   )
 }
 
-/** Returns the matching events of a page, and the row at which the next page begins. Rows at the same position stay together. */
+/** Returns a page's matching events and the first row of the next page. Rows with the same position are never split. */
 async function readPage(
   { dialect, matches, maxRows, read }: Sweep,
   ranges: string,
   position: readonly string[],
   from: Parameters,
 ): Promise<{ readonly ids: readonly string[]; readonly next: SqlRow | undefined }> {
-  // The names of the columns are short, because the Data API repeats them in each row of its limited response.
+  // Use short column names because the Data API repeats them in every row and limits the response size.
   const sql = `WITH page AS (
       SELECT s.event_id, s.ordering_key, s.seq, (${matches}) AS is_match
       FROM (${ranges}) s

@@ -1,4 +1,4 @@
-// Compares the adopted tables in the catalogue with what `outbox adopt` recorded. A monitor's privileges are enough for that.
+// Compares adopted tables in the catalog with what `outbox adopt` recorded. Only requires monitor privileges.
 import type { BrokenAdoption, SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import type { StoredDefinition } from './records.js'
 import { engineOf } from '../engine.js'
@@ -6,22 +6,22 @@ import { sourceOf } from '../shared/adoption-port.js'
 import { findDependentDefaults } from '../shared/dependent-defaults.js'
 import { boolean, single, text, textOrNull } from '../shared/row.js'
 
-/** A backfill that has sent no row for this long counts as interrupted. */
+/** A backfill is considered interrupted if it hasn't sent any rows for this long. */
 export const MAX_IDLE_BACKFILL_SECONDS = 900
 
-/** What the catalogue shows of a table. A field is null or absent if there is nothing to list. */
+/** A table as seen in the catalog. Empty fields are null or absent. */
 export interface TableState {
-  /** On MySQL, its name, which an account may see although the columns are hidden from it. */
+  /** MySQL only. An account may be able to see the table's name but not its columns. */
   readonly name?: string | null
   /** The type of each column. */
   readonly columns?: Readonly<Record<string, string>> | null
-  /** On MySQL, the default of each column that has an expression as its default. */
+  /** MySQL only. The default expressions, by column. */
   readonly defaults?: Readonly<Record<string, string>> | null
   /** The triggers that fire for a service's INSERT. */
   readonly triggers?: readonly string[] | null
   /** On PostgreSQL, a table that inherits from this one and is not adopted. */
   readonly child?: string | null
-  /** On MySQL, whose view this is. */
+  /** MySQL only. The account that was used to read the catalog. */
   readonly account?: string
 }
 
@@ -101,5 +101,5 @@ export function findFault(
   return child ? { fault: 'child-without-trigger', problem: `has the child table ${child}, whose rows are not sent` } : undefined
 }
 
-/** PostgreSQL names the schema of a type only if that is not on the user's search path. */
+/** PostgreSQL only qualifies a type if its schema isn't on the user's search path, so compare unqualified names. */
 const withoutSchema = (type: string): string => type.replace(/^(?:(?:"[^"]*")+|[^."(]+)\./, '')

@@ -21,7 +21,7 @@ export interface Backfill {
   readonly pending: PendingRows
 }
 
-/** Some consecutive positions of the list. */
+/** A range of consecutive positions in `pending_rows`. */
 export interface Batch {
   readonly after: number
   readonly size: number
@@ -34,13 +34,13 @@ export const orderSql = ({ engine, adoption, pending }: Backfill): string =>
   `${pending.orderBy}, ${engine.tieBreaker(adoption, pending.key)}`
 
 /**
- * Joins --pending, which can use an index, and --where. CASE evaluates --where only for the pending rows that meet `scope`,
- * because it might fail for other rows.
+ * Combines --pending, which can use an index, with --where. Since --where might fail on other rows, CASE restricts its evaluation
+ * to pending rows within `scope`.
  */
 export const pendingSql = (pending: string, where: string | undefined, scope = 'true'): string =>
   where === undefined ? `(${pending})` : `(${pending}) AND CASE WHEN ${scope} AND (${pending}) THEN (${where}) END`
 
-/** What could not be computed for a row. */
+/** A field or condition that couldn't be evaluated for a row. */
 export type FailedValue = EventField | typeof WHERE
 
 /** Returns a field's value as text, or NULL if it is not mapped. */
@@ -53,7 +53,7 @@ export function fieldSql(engine: AdoptionEngine, { fields }: Adoption, field: Ev
 export const fieldsThatMayFail = ({ fields }: Adoption): readonly EventField[] =>
   fields.filter(({ isExpression, kind }) => isExpression || kind === 'binary').map(({ field }) => field)
 
-/** Returns the columns of the relation `mapped`. The `failed` fields are left out, which refuses the row. */
+/** Returns the select list for the `mapped` relation. Any `failed` fields become NULL and cause the row to be refused. */
 export function mappedColumns(engine: AdoptionEngine, adoption: Adoption, failed: readonly FailedValue[] = []): string {
   const [first, ...others] = failed.map(storedName)
   const reason = [`${first}${MAPPING_FAILED}`, ...others].join(ALSO_FAILED)
@@ -71,8 +71,8 @@ export const clearListStatement = (engine: AdoptionEngine, schema: string, table
   `DELETE FROM ${engine.ownTable(schema, 'pending_rows')} WHERE ${isSource({ engine, schema }, table)}`
 
 /**
- * One snapshot lists the rows, after the trigger is in place. So each row is listed, or known to the trigger, or both, whatever
- * its id and whenever it commits. The table is read once, without a lock.
+ * Lists the pending rows from a single snapshot, taken after the trigger is installed. This ensures that every row is listed,
+ * seen by the trigger, or both, regardless of its ID or commit time. The table is read once, without locking.
  */
 export function listStatements(backfill: Backfill): readonly string[] {
   const { engine, adoption, pending } = backfill
@@ -95,11 +95,11 @@ WHERE ${ofSource}`,
 const inBatch = ({ engine, adoption }: Backfill, { after, size }: Batch): string =>
   `${isSource({ engine, schema: adoption.schema }, adoption.table)} AND position > ${after} AND position <= ${after + size}`
 
-/** These names have a space, because a service's table may well have a column `outbox_key`. */
+/** These aliases contain a space to avoid colliding with a service's columns, such as `outbox_key`. */
 const listedPosition = ({ engine }: Backfill): string => engine.quoteName('outbox position')
 const listedKey = ({ engine }: Backfill): string => engine.quoteName('outbox key')
 
-/** The columns are renamed, so that they cannot hide those that an expression means. */
+/** Aliases the columns so that they can't shadow columns referenced by the user's expressions. */
 const listed = (backfill: Backfill, batch: Batch): string => `(
       SELECT position AS ${listedPosition(backfill)}, row_key AS ${listedKey(backfill)}
       FROM ${backfill.engine.ownTable(backfill.adoption.schema, 'pending_rows')}
@@ -108,7 +108,7 @@ const listed = (backfill: Backfill, batch: Batch): string => `(
 
 const hasListedKey = (backfill: Backfill): string => backfill.engine.matchesKey(backfill.pending.key, listedKey(backfill))
 
-/** The database could otherwise test --where before the join, and so on rows of the table that are not in the batch. */
+/** Scopes --where to the batch. Otherwise, the database could evaluate it before the join, on unrelated rows. */
 const isDue = (backfill: Backfill): string =>
   pendingSql(backfill.pending.condition, backfill.adoption.where?.sql, hasListedKey(backfill))
 
@@ -122,7 +122,7 @@ FROM (
     LIMIT 1
 ) AS first_row`
 
-/** Waits for the ordering key of a batch's first row. Otherwise a key that always has a writer would stop the backfill. */
+/** Waits for the lock on the first row's ordering key. Otherwise, a constantly busy key would stall the backfill. */
 export const waitForPendingKeyStatement = (backfill: Backfill, { after }: Batch): string =>
   waitForKey(
     backfill.engine,
@@ -169,8 +169,8 @@ export const lockHeldKeysStatements = (
   )
 
 /**
- * Without this lock, a poller could make a row pending between the statement that sends and the one that marks. In a table without
- * a key, MySQL locks each row that it reads, so NOWAIT would fail for any open INSERT.
+ * Prevents a poller from making a row pending between the send and mark statements. NOWAIT is omitted for tables without a key
+ * because MySQL locks every row it scans, so any uncommitted INSERT would cause a failure.
  */
 export const lockRowsStatement = (backfill: Backfill, batch: Batch): string => `SELECT COUNT(*) AS locked
 FROM (
@@ -179,21 +179,21 @@ FROM (
     FOR UPDATE OF ${backfill.engine.quoteName(backfill.adoption.table.name)}${backfill.adoption.table.key.length > 0 ? ' NOWAIT' : ''}
 ) AS locked_rows`
 
-/** Computes some fields of a batch, only to see whether that fails. */
+/** Evaluates fields for a batch to find out whether they raise an error. The values aren't used. */
 export const evaluateStatement = (backfill: Backfill, batch: Batch, fields: readonly EventField[]): string =>
   `SELECT ${fields.map((field) => `MAX(LENGTH(${fieldSql(backfill.engine, backfill.adoption, field)})) AS ${field}`).join(', ')}
 ${fromBatch(backfill, batch)}
 WHERE ${isDue(backfill)}`
 
-/** Counts the pending rows of a batch that --where leaves out. It fails if the condition does. */
+/** Counts a batch's pending rows that --where excludes. Fails if the condition raises an error. */
 export const countExcludedStatement = (backfill: Backfill, batch: Batch, where: string): string =>
   `SELECT COUNT(CASE WHEN (${where}) THEN NULL ELSE 1 END) AS total
 ${fromBatch(backfill, batch)}
 WHERE (${backfill.pending.condition})`
 
 /**
- * Returns the number of rows for each outcome, where `new` is a row that the trigger has seen. Each LIMIT makes its subquery run
- * first, once and in order. CONCAT rules out the primary key of held_rows, which would be read whole for each row.
+ * Sends a batch and selects the row count per outcome, where `new` means that the trigger already saw the row. Each LIMIT forces
+ * its subquery to run first, once and in order. CONCAT stops the planner from scanning the held_rows primary key for every row.
  */
 export function sendStatement(backfill: Backfill, batch: Batch, failed: readonly FailedValue[]): string {
   const { engine, adoption } = backfill

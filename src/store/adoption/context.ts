@@ -1,4 +1,4 @@
-// The transactions of `outbox adopt`. None waits long for a lock, because the service's writers would queue behind it.
+// Transactions for `outbox adopt`. They use short lock timeouts because the service's writers queue up behind a waiting lock.
 import type { Clock } from '../../core/model/clock.js'
 import { OutboxError, SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
@@ -12,11 +12,11 @@ export interface AdoptionContext {
   readonly engine: AdoptionEngine
   readonly schema: string
   readonly clock: Clock
-  /** How long a step is tried again. */
+  /** How long to keep retrying a step. */
   readonly timeoutMs: number
-  /** True if the connection ends every statement after 45 s, as the Data API does. */
+  /** True if statements time out after 45 seconds, as they do with the Data API. */
   readonly hasStatementLimit?: boolean | undefined
-  /** Called before a step is tried again. */
+  /** Called before each retry. */
   readonly onWait?: (() => void) | undefined
   /** Called with the number of held rows that have been sent. */
   readonly onRelease?: ((rows: number, writers: 'free' | 'slowed') => void) | undefined
@@ -27,10 +27,10 @@ export async function adoptionEngineOf(executor: SqlExecutor): Promise<AdoptionE
 }
 
 const UNSUPPORTED_PREPARED_STATEMENT = 1295
-/** The Data API reports our limit of a lock wait as it does its own 45 s, so only a statement's duration tells them apart. */
+/** The Data API reports our lock timeout and its own 45-second timeout identically, so we distinguish them by duration. */
 const LONG_STATEMENT_MS = 30_000
 
-/** Runs `work` in one transaction. With `rollback`, nothing of it is kept. */
+/** Runs `work` in a transaction. Pass `rollback` for a dry run. */
 export async function inTransaction<Result>(
   { database, engine, clock }: AdoptionContext,
   searchPath: readonly string[],
@@ -72,12 +72,12 @@ export async function runAll(run: RunSql, statements: readonly string[]): Promis
   for (const sql of statements) await run(sql)
 }
 
-/** Writers get at least as long between two attempts as one attempt can hold them up. */
+/** The delay between attempts. It's at least as long as one attempt can block writers. */
 const PAUSE_MS = 2000
 
 /**
- * Repeats a step after a lock timeout or a lost connection. Each step first reads what has been done, so that is safe. The timeout
- * begins anew when a long step reports progress.
+ * Retries a step after a lock timeout or a lost connection. This is safe because every step starts by reading its progress. The
+ * timeout resets whenever a long-running step reports progress.
  */
 export async function retrying<Result>(
   context: AdoptionContext,

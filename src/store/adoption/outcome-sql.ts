@@ -1,14 +1,16 @@
-// Predicts what functions/adoption/send_row.sql would do with some rows, in one statement that writes and locks nothing.
+// Predicts the outcome of functions/adoption/send_row.sql for a set of rows, using a single read-only, nonlocking statement.
 import type { AdoptionEngine } from '../shared/adoption-port.js'
 
 export const SKIPPED = 'skipped'
 
-/** A LIMIT makes the database run a subquery first, and compute each of its values once. */
+/** An optimization fence. LIMIT forces the database to run a subquery first and compute each value only once. */
 export const UNLIMITED = `LIMIT ${Number.MAX_SAFE_INTEGER}`
 
 /**
- * Returns a relation with a row for each of `mapped`, which has the mapped columns and a `place` in the order of sending. Its
- * `verdict` is null for a row that would be sent, `SKIPPED`, or the reason for a refusal. `ahead` is the seconds to `available_at`.
+ * Returns a relation with one row per row of `mapped`, which must provide the mapped columns and `place`, the send order.
+ *
+ * `verdict` is null if the row would be sent. Otherwise, it's `SKIPPED` or the reason the row would be refused. `ahead` is the
+ * number of seconds until `available_at`.
  */
 export function outcomesSql(engine: AdoptionEngine, schema: string, mapped: string, stored: 'compared' | 'ignored'): string {
   const events = engine.ownTable(schema, 'events')
@@ -29,7 +31,7 @@ export function outcomesSql(engine: AdoptionEngine, schema: string, mapped: stri
     FROM ${mapped}
     ${UNLIMITED}`
 
-  // A new row whose derived id repeats gets a random one, so among the rows only UUIDs collide.
+  // A new row gets a random ID if its derived ID is taken, so these rows can only collide with each other on UUIDs.
   const againstStored = `SELECT place, source, source_id, event_id, content, is_keyed,
       CASE WHEN problem IS NULL THEN ${engine.secondsAhead(schema, 'checked.available_at')} END AS ahead,
       ${engine.digest('checked.idempotency_key')} AS same_key,

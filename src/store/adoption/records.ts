@@ -1,4 +1,4 @@
-// Reads and writes the tables `adoptions` and `adoption_moves`.
+// Reads and writes the `adoptions` and `adoption_moves` tables.
 import type { SqlRow } from '../../core/ports/index.js'
 import { sourceOf, type RunSql, type TableName } from '../shared/adoption-port.js'
 import { integer, integerOrNull, single, text } from '../shared/row.js'
@@ -7,16 +7,16 @@ import type { AdoptionContext } from './context.js'
 /** The state is `moving` during the backfill. */
 export type AdoptionState = 'moving' | 'forwarding' | 'undone'
 
-/** Later releases read this, so it may only gain fields. */
+/** Later releases read this format. You can add fields, but don't change or remove them. */
 export interface StoredDefinition {
   readonly table: TableName
   /** The column or expression of each field. */
   readonly map: Readonly<Record<string, string>>
   readonly mark: Readonly<Record<string, string>>
   readonly where?: string | undefined
-  /** The conditions and the order of the latest backfill, unless rows may have been missed since. */
+  /** The conditions and sort order of the latest backfill. Absent if rows may have been missed since then. */
   readonly pending?: { readonly condition: string; readonly orderBy: string; readonly where?: string | undefined } | undefined
-  /** Whether every row that was ever forwarded or moved was marked, so that none of them can look pending. */
+  /** Whether every forwarded or backfilled row was marked, which ensures that none of them still looks pending. */
   readonly wasAlwaysMarked: boolean
   /** The type of each column that the triggers use. */
   readonly columns: Readonly<Record<string, string>>
@@ -44,7 +44,7 @@ type Sql = Pick<AdoptionContext, 'engine' | 'schema'>
 
 export const isSource = ({ engine }: Sql, table: TableName): string => `source = ${engine.quoteText(sourceOf(table))}`
 
-/** A row without a revision only reserves its place. */
+/** Rows without a revision are only placeholders. */
 const selectRecords = ({ engine, schema }: Sql): string =>
   `SELECT state, revision, definition FROM ${engine.ownTable(schema, 'adoptions')} WHERE revision <> ''`
 
@@ -62,7 +62,7 @@ export async function readRecords(context: Sql & Pick<AdoptionContext, 'database
   return rows.map(toRecord)
 }
 
-/** Both rows must exist before anybody locks them. On MySQL, a trigger would otherwise lock a gap. */
+/** Inserts placeholder rows before anything locks them. On MySQL, a trigger would otherwise take a gap lock. */
 export function reserveStatements({ engine, schema }: Sql, table: TableName): readonly string[] {
   const source = engine.quoteText(sourceOf(table))
   return [
@@ -79,14 +79,14 @@ export function reserveStatements({ engine, schema }: Sql, table: TableName): re
 export const lockStatement = (context: Sql, table: TableName): string =>
   `SELECT listed, moved FROM ${context.engine.ownTable(context.schema, 'adoption_moves')} WHERE ${isSource(context, table)} FOR UPDATE`
 
-/** Makes two commands on one table take turns, and reads what the other has done. */
+/** Serializes concurrent commands for the same table, then reads the current progress. */
 export async function lockAdoption(context: Sql, run: RunSql, table: TableName): Promise<LockedAdoption> {
   const backfill = single(await run(lockStatement(context, table)))
   const [row] = await run(`${selectRecords(context)} AND ${isSource(context, table)}`)
   return { record: row && toRecord(row), listed: integerOrNull(backfill, 'listed'), moved: integer(backfill, 'moved') }
 }
 
-/** Requires the lock on the writers. Any state but `moving` also resets the progress, for the next backfill. */
+/** The caller must hold the `lockWriters` lock. Any state other than `moving` also resets the backfill progress. */
 export function recordStatements(context: Sql, { state, revision, definition }: AdoptionRecord): readonly string[] {
   const { engine, schema } = context
   const record = `UPDATE ${engine.ownTable(schema, 'adoptions')}

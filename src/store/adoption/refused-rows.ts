@@ -8,48 +8,48 @@ import { boolean, integer, integerOrNull, single, text, textOrNull } from '../sh
 import { MAX_IDLE_BACKFILL_SECONDS } from './adopted-tables.js'
 import { type PagingOptions, tablePages } from '../paging/keyset-pages.js'
 
-/** A broken service may write millions of such rows, so counts stop here. */
+/** Caps the counts because a broken service can write millions of refused rows. */
 export const MAX_COUNTED_ROWS = 10_000
 
-/** These columns of a refused row hold what its event would have had. */
+/** The columns that store a refused row's event fields. */
 export const valueColumns = eventFields.filter((field) => field !== 'id')
 export type ValueColumn = (typeof valueColumns)[number]
 
-/** A row must match every field that is given. */
+/** A row must match all specified fields. */
 export interface RefusedRowFilter {
   readonly rows?: readonly number[] | undefined
   /** The adopted table, with or without its schema. */
   readonly table?: string | undefined
-  /** The column at fault. */
+  /** The column that caused the refusal. */
   readonly column?: string | undefined
 }
 
 export interface RefusedRow {
-  /** Its number in the table `refused_rows`. */
+  /** The row's ID in `refused_rows`. */
   readonly row: number
   /** The adopted table, with its schema. */
   readonly table: string
-  /** The id that it has in that table, up to its 255th character. */
+  /** The row's ID in the adopted table, truncated to 255 characters. */
   readonly sourceId: string | null
   /** The id that its event will have. */
   readonly eventId: string
   readonly refusedAtMs: number
-  /** The column at fault. */
+  /** The column that caused the refusal. */
   readonly column: string
-  /** Why it was refused. This quotes none of its values. */
+  /** Why the row was refused. Never includes the row's values. */
   readonly reason: string
 }
 
 /** The values of a refused row, without its payload. */
 export interface RefusedValues {
-  /** A refused value may have any length, so each ends at its 1,000th character. */
+  /** Each value is truncated to 1,000 characters because refused values can be arbitrarily long. */
   readonly values: Readonly<Record<Exclude<ValueColumn, 'payload'>, string | null>>
   readonly payloadBytes: number | null
-  /** Whether the row's original columns were kept, because an expression of the mapping failed. */
+  /** Whether the original columns were saved, which happens when a mapping expression fails. */
   readonly hasSourceRow: boolean
 }
 
-/** The refused rows of one table that have the same column at fault. */
+/** Rows from one table that were refused because of the same column. */
 export interface RefusedGroup {
   readonly count: number
   readonly oldest: RefusedRow
@@ -57,13 +57,13 @@ export interface RefusedGroup {
 
 const columnAtFault = `SUBSTRING(r.reason FROM 1 FOR POSITION(' ' IN CONCAT(r.reason, ' ')) - 1)`
 
-/** A page of this size stays below the Data API's 1 MiB a response. */
+/** Keeps each page under the Data API's 1 MiB response limit. */
 const ROWS_PER_CALL = 250
-/** A search reads this many rows in one statement. */
+/** Number of rows to search per statement. */
 const PAGE_ROWS = 50_000
 const MAX_GROUPS = 20
 
-/** Counts refused and overdue held rows, with the privileges of a monitor. */
+/** Counts refused rows and overdue held rows. Only requires monitor privileges. */
 export async function countUnsentRows(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<UnsentRows> {
   const { quoted } = await engineOf(executor, options)
   const sql = `SELECT
@@ -79,8 +79,8 @@ export async function countUnsentRows(executor: SqlExecutor, schema: string, opt
 }
 
 /**
- * Counts the overdue rows among the first held rows of each table. It can overlook some behind many rows that were sent at once.
- * The alarm still fires, because `findBrokenAdoptions` reports a backfill that has stopped.
+ * Counts overdue rows in the first page of each table's held rows. This can miss overdue rows that follow many already sent rows,
+ * but the alarm still fires because `findBrokenAdoptions` reports stalled backfills.
  */
 async function countOverdueRows(
   executor: SqlExecutor,
@@ -91,7 +91,7 @@ async function countOverdueRows(
   const { quoted, dialect } = await engineOf(executor, options)
   const outbox = quoted(schema)
   const longAgo = dialect.secondsAgo(MAX_IDLE_BACKFILL_SECONDS)
-  // A monitor may not read the column position. A range of sources follows the primary key all the same.
+  // The monitor isn't allowed to read the `position` column, but a range scan on `source` still follows primary key order.
   const sql = `SELECT
       COUNT(*) AS overdue,
       (SELECT MIN(h.source) FROM ${outbox}.held_rows h WHERE h.source > :source) AS next_source
@@ -198,7 +198,7 @@ export async function readRefusedValues(executor: SqlExecutor, schema: string, r
   }
 }
 
-/** Reads a text of any size. Returns null if it is null, or if the row is gone. The caller writes the audit log. */
+/** Reads a value of any size. Returns null if it's NULL or the row no longer exists. The caller must write the audit entry. */
 export async function readRefusedText(
   executor: SqlExecutor,
   schema: string,

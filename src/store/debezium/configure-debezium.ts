@@ -6,10 +6,11 @@ import type { MigrationContext } from '../schema/port.js'
 import { integer, text, textOrNull } from '../shared/row.js'
 
 /**
- * Creates, replaces or drops the trigger that hands events to Debezium, so that only its users pay for it.
+ * Creates, replaces or drops the trigger that hands events to Debezium, so outboxes without Debezium avoid its overhead.
  *
- * A change waits for open writers, so none uses the previous settings afterwards. The trigger acts only on the settings of its own
- * generation. If this function is interrupted, events therefore go through the relay until it is called again.
+ * Changing the trigger waits for open write transactions, which ensures that no writer still uses the old settings. The trigger
+ * only uses settings with a matching generation, so if this function is interrupted, the relay delivers events until the next
+ * call.
  */
 export async function configureDebezium(
   context: MigrationContext,
@@ -17,7 +18,7 @@ export async function configureDebezium(
   installation: string | null,
 ): Promise<void> {
   const rows = destinations
-    // The triggers of all releases leave a destination that has no row to the relay.
+    // In every release, the trigger skips destinations without a settings row and leaves their events to the relay.
     .filter(({ isShaped }) => isShaped !== true)
     // Without a source, only the relay can encode a CloudEvent.
     .filter(({ format, source }) => format === 'raw' || (source ?? installation) !== null)
@@ -31,8 +32,8 @@ export async function configureDebezium(
 }
 
 /**
- * Creates the trigger again from the stored settings if an upgrade has dropped or outdated it. A migration without a configuration
- * calls this, because on MySQL the trigger would otherwise be missing, or keep calling the routines of the earlier release.
+ * Recreates the trigger from the stored settings if an upgrade dropped it or made it obsolete. Used by migrations that run
+ * without a configuration. On MySQL, the trigger would otherwise be missing or keep calling the previous release's routines.
  */
 export async function renewDebeziumTrigger(context: MigrationContext): Promise<void> {
   const { database, schema } = context
@@ -64,7 +65,7 @@ async function installTrigger(context: MigrationContext, rows: readonly Settings
   const table = `${quoted(schema)}.debezium_destinations`
   const [trigger] = (await database.execute(debezium.trigger(schema), context)).rows
   if (trigger === undefined && rows.length === 0) {
-    // An upgrade on MySQL drops the trigger. From its old settings, a later migration would create it again.
+    // MySQL upgrades drop the trigger. Delete the old settings so that a later migration doesn't recreate it from them.
     await fenced.execute({ sql: `DELETE FROM ${table}`, repeatable: true }, context)
     return
   }
@@ -83,10 +84,11 @@ async function installTrigger(context: MigrationContext, rows: readonly Settings
 }
 
 /**
- * Checks, before a migration with a Debezium destination changes anything, that records would reach the database's log.
- * Returns warnings. An outbox that uses Debezium already is not refused, because its other destinations need the deployment.
+ * Checks that records would reach the database log before a migration with a Debezium destination makes any changes. Returns
+ * warnings. If the outbox already uses Debezium, problems are downgraded to warnings because its other destinations need the
+ * deployment.
  *
- * @throws SchemaError that names each setting and how to correct it.
+ * @throws SchemaError listing each incorrect setting and its fix.
  */
 export async function requireDebeziumLog(context: MigrationContext): Promise<readonly string[]> {
   const { debezium } = await engineOf(context.database, context)

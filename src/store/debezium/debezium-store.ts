@@ -9,7 +9,7 @@ export function createDebeziumStore(executor: SqlExecutor, schema: string): Debe
     async handOver(topic, records, options) {
       const { debezium } = await engineOf(executor, options)
       const sql = `SELECT ${debezium.handOverCall(schema)} AS handed_over`
-      // A repeat would write the records twice. The relay decides on that, as it does for any other destination.
+      // Retrying could write the records twice. Leave that decision to the relay, as for any other destination.
       await executor.execute({ sql, parameters: { topic, records: JSON.stringify(records) }, repeatable: false }, options)
     },
 

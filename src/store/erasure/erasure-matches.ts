@@ -1,29 +1,29 @@
-// Reads what an operator needs to judge one batch of an erasure's dry run. None of it may be logged or stored.
+// Reads the details that an operator needs to review one batch of an erasure dry run. Never log or store this data.
 import type { ErasureSelector } from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { readAllRows } from '../paging/large-results.js'
 import { integer, text, textOrNull } from '../shared/row.js'
 
-/** The events, refused rows and held rows of a batch, as preview_erasure.sql lists them. */
+/** A batch's events, refused rows and held rows, as returned by preview_erasure.sql. */
 export interface ErasureBatch {
   readonly ids: readonly string[] | null
   readonly refused: readonly number[] | null
   readonly held: readonly number[] | null
 }
 
-/** Says why an event, or a row of an adopted table, matches a selector. */
+/** Explains why an event or an adopted table's row matches a selector. */
 export interface Match {
-  /** The field or column in which a text was found. For any other selector it is the aggregate type. */
+  /** For a text search, the field or column containing the text. For other selectors, the aggregate type. */
   readonly field: string | null
-  /** The whole word in which a text was found, or else the aggregate id or ordering key. It is null if it cannot be shown. */
+  /** For a text search, the whole word containing the text. Otherwise, the aggregate ID or ordering key. Null if unavailable. */
   readonly value: string | null
-  /** The event's id, or the table and the number of a row. */
+  /** The event ID, or a row's table and number. */
   readonly example: string
   readonly eventType: string | null
 }
 
-/** An excerpt has this many characters on either side of the text. */
+/** Number of context characters on each side of a match. */
 const MARGIN_CHARS = 80
 const SHORT_COLUMNS = ['event_type', 'aggregate_type', 'aggregate_id', 'ordering_key', 'idempotency_key']
 
@@ -68,7 +68,7 @@ export async function readMatches(
   return matches
 }
 
-/** Selects the surroundings of the text's first occurrence. Each column follows its name, as a field of the payload does. */
+/** Selects an excerpt around the first match. Columns are formatted as JSON fields so that `wordIn` can extract their names. */
 function excerptSql(otherColumns: readonly string[]): string {
   const named = [...SHORT_COLUMNS, ...otherColumns].map((column) => `CONCAT('"${column}":"', r.${column}, '"')`)
   const whole = `CONCAT_WS(' ', r.payload, r.headers, ${named.join(', ')})`
@@ -77,7 +77,7 @@ function excerptSql(otherColumns: readonly string[]): string {
   return `SUBSTRING(${whole} FROM ${start} FOR CHAR_LENGTH(LOWER(:escaped)) + ${2 * MARGIN_CHARS})`
 }
 
-/** Returns a text as the JSON encoders write it that escape everything but ASCII. */
+/** Returns text as written by JSON encoders that escape all non-ASCII characters. */
 function escapedForm(plain: string): string {
   const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   return JSON.stringify(plain)
@@ -85,7 +85,7 @@ function escapedForm(plain: string): string {
     .replaceAll(/[^ -~]/g, escape)
 }
 
-/** Keeps only the word around the text and the name of its field, because the rest of an excerpt may be about somebody else. */
+/** Extracts only the matching word and its field name because the rest of the excerpt may contain another person's data. */
 function wordIn(excerpt: string, forms: readonly string[]): Pick<Match, 'field' | 'value'> {
   const wanted = forms.map((form) => form.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('|')
   const rest = String.raw`[\p{L}\p{N}@._+-]*`
@@ -95,16 +95,16 @@ function wordIn(excerpt: string, forms: readonly string[]): Pick<Match, 'field' 
   return { field, value: found[0] }
 }
 
-/** Describes the events of a batch that share an ordering key in one queue. */
+/** The events in a batch that share a queue and an ordering key. */
 export interface MatchedKey {
   /** Identifies the queue and the key. */
   readonly name: string
   readonly matches: number
-  /** If one of them blocks the key, this counts all of the key's events in that queue. Otherwise it is 0. */
+  /** The key's total number of events in the queue if a matching event is blocking it, or 0 otherwise. */
   readonly blockedEvents: number
 }
 
-/** The counts of all keys together stop at `maxBlockedEvents`. spare_blockers.sql has the same definition of a blocker. */
+/** The total across all keys is capped at `maxBlockedEvents`. Uses the same definition of a blocker as spare_blockers.sql. */
 export async function readMatchedKeys(
   executor: SqlExecutor,
   schema: string,
@@ -113,7 +113,7 @@ export async function readMatchedKeys(
 ): Promise<readonly MatchedKey[]> {
   if (ids === null) return []
   const { quoted, dialect } = await engineOf(executor)
-  // With IS NOT NULL in place of HAVING, or without the inner limit, PostgreSQL could read all of the index queue_key.
+  // HAVING (instead of IS NOT NULL) and the inner LIMIT both prevent PostgreSQL from scanning the whole queue_key index.
   const sql = `WITH matched AS (
       SELECT
         q.destination,

@@ -1,11 +1,11 @@
-// Services import this file, so it loads neither engine. The routines that it calls keep their names in every release.
+// Services bundle this file, so it must not import the engines. The routine names used here are stable across releases.
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 import type { EngineName } from '../shared/engine-name.js'
 import { single, text } from '../shared/row.js'
 import { requireSchema } from '../shared/schema-name.js'
 import type { Run } from '../shared/writing-port.js'
 
-/** Describes one erasure. Its steps share the `request`, a new UUID, and any of them is safe to retry. */
+/** An erasure request. All steps share `request`, a newly generated UUID, and each step is safe to retry. */
 export interface Erasure {
   readonly selector: ErasureSelector
   readonly actor: string
@@ -13,7 +13,7 @@ export interface Erasure {
   readonly request: string
 }
 
-/** Does the next step of an erasure: see erase.sql. `run` must give each statement a transaction of its own. */
+/** Runs the next erasure step (see erase.sql). `run` must execute each statement in a separate transaction. */
 export async function runErasureStep(run: Run, engine: EngineName, schema: string, erasure: Erasure): Promise<ErasureProgress> {
   const { selector, actor, reason, request } = erasure
   const name = requireSchema(schema)

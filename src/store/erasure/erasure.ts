@@ -10,7 +10,7 @@ import type { Run } from '../shared/writing-port.js'
 
 const SAMPLE_EVENTS = 10
 const MAX_GROUPS = 100
-/** A dry run counts at most this many events of the keys that one batch blocks. */
+/** Maximum number of blocked events that a dry run counts per batch. */
 const MAX_BLOCKED_EVENTS = 100_000
 
 /** Describes the events that an erasure would remove. */
@@ -18,26 +18,26 @@ export interface ErasurePreview {
   readonly events: number
   /** How many of them were never delivered to any destination. */
   readonly undelivered: number
-  /** How many of them still wait for a destination, or have failed at one. */
+  /** How many of them are still pending or failed for some destination. */
   readonly queued: number
   /** The ids of up to ten of them. */
   readonly sample: readonly string[]
-  /** Groups them by why they match, the most frequent reason first. Events beyond the first hundred reasons are in no group. */
+  /** The events grouped by why they match, largest group first. Only the first 100 reasons found are included. */
   readonly matches: readonly MatchGroup[]
-  /** Counts the other events that wait behind these, and that relays will send once these are gone. */
+  /** Number of other events that these events block. Relays will send them after the erasure. */
   readonly unblocked: number
-  /** True if those events were too many to count, so that `unblocked` is a lower bound. */
+  /** True if there were too many blocked events to count exactly. */
   readonly unblockedIsLowerBound: boolean
 }
 
-/** Counts the events that match for the same reason, and names one of them. */
+/** The number of events that match for the same reason, with one example. */
 interface MatchGroup extends Match {
   readonly events: number
 }
 
 type Counts = Omit<ErasurePreview, 'matches' | 'unblocked' | 'unblockedIsLowerBound'>
 
-/** Describes what an erasure would remove, in as many short statements as it takes. It changes nothing. */
+/** Reports what an erasure would remove, using a series of short read-only statements. */
 export async function previewErasure(
   executor: SqlExecutor,
   schema: string,
@@ -84,7 +84,7 @@ function addKey(keys: Map<string, MatchedKey>, key: MatchedKey): void {
   keys.set(key.name, { ...key, matches: matches + key.matches, blockedEvents: Math.max(blockedEvents, key.blockedEvents) })
 }
 
-/** Does the next step of an erasure. Repeat it with the same request until it is done. */
+/** Runs the next erasure step. Call it repeatedly with the same request until the erasure is complete. */
 export async function continueErasure(executor: SqlExecutor, schema: string, erasure: Erasure): Promise<ErasureProgress> {
   const run: Run = async (statement) => (await executeReadCommitted(executor, statement)).rows
   return runErasureStep(run, await nameOfEngine(executor), schema, erasure)

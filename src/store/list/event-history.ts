@@ -14,7 +14,7 @@ export interface WrittenEvent {
   readonly aggregateType: string | null
   readonly aggregateId: string | null
   readonly orderingKey: string | null
-  /** The headers are a JSON object, exactly as it was written. */
+  /** A JSON object, exactly as written. */
   readonly headers: string | null
   readonly payloadBytes: number
   readonly createdAtMs: number
@@ -23,9 +23,9 @@ export interface WrittenEvent {
 /** Describes a receipt or an operator's action. Only an action has an actor and a reason. */
 export interface Step {
   readonly atMs: number
-  /** A receipt has `delivered`, `discarded`, `rerouted` or `failed`. An action has its name, such as `redrive`. */
+  /** For a receipt, `delivered`, `discarded`, `rerouted` or `failed`. For an action, its name, such as `redrive`. */
   readonly what: string
-  /** For an action, this is where the event was afterwards, or null if that is unknown. */
+  /** For an action, the event's resulting destination, or null if unknown. */
   readonly destination: string | null
   readonly attempts: number | null
   readonly brokerMessageId: string | null
@@ -36,7 +36,7 @@ export interface Step {
   readonly reason: string | null
   /** The target of a reroute or replay. */
   readonly to: string | null
-  /** The status that an action's filter named, if any. */
+  /** The status specified in the action's filter, if any. */
   readonly selectedStatus: string | null
 }
 
@@ -44,10 +44,10 @@ export interface EventDetails {
   readonly event: WrittenEvent
   /** This is empty if the event was written while the trigger was disabled. */
   readonly destinations: readonly (EventStatus & {
-    /** Number of later events of its ordering key at this destination. */
+    /** Number of later events with the same ordering key at this destination. */
     readonly behind: number
   })[]
-  /** The oldest entry comes first. */
+  /** Sorted oldest first. */
   readonly history: readonly Step[]
   readonly inbox: InboxView
 }

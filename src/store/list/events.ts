@@ -10,13 +10,13 @@ import type { PagingOptions } from '../paging/keyset-pages.js'
 import { isSchemaBehind, requireRoutines } from '../meta/schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
-/** In a list without a limit, every entry of a page may be a row of the result. */
+/** Unlimited lists use smaller pages because every row in a page can end up in the response. */
 const PAGE_ROWS_OF_ALL = 5000
 
 /**
- * Lists the matching events by the time of writing, with one row for each destination.
+ * Lists matching events by creation time, with one row per destination.
  *
- * @param options its `onPage` gets the rows of each statement. Several statements may find the same row.
+ * @param options `onPage` receives each statement's rows. The same row can be reported more than once.
  * @example
  * await listEvents(database, 'outbox', { status: 'failed', eventType: 'OrderCreated', limit: 20 })
  */
@@ -56,7 +56,7 @@ export async function listEvents(
 
 const sortColumnOf = ({ orderingKey }: EventSearch): string => (orderingKey === undefined ? 'created_at_us' : 'seq')
 
-/** Merges the results of several statements. If an event's status changed between two of them, the later one counts. */
+/** Merges the results of multiple statements. If an event's status changed between statements, the later result wins. */
 function firstOf(rows: readonly SqlRow[], search: EventSearch): readonly SqlRow[] {
   const sign = search.order === 'oldest' ? 1 : -1
   const placeOf = (row: SqlRow): number => integerOrNull(row, sortColumnOf(search)) ?? 0
@@ -68,7 +68,7 @@ function firstOf(rows: readonly SqlRow[], search: EventSearch): readonly SqlRow[
     .slice(0, search.limit)
 }
 
-/** Returns those of the ids that the outbox knows. An event that was deleted by hand is still known while it is queued. */
+/** Returns the IDs that exist in the outbox, including manually deleted events that are still queued. */
 export async function findEventIds(executor: SqlExecutor, schema: string, ids: readonly string[]): Promise<readonly string[]> {
   const { quoted, dialect } = await engineOf(executor)
   const sql = `SELECT CONCAT(e.id, '') AS id

@@ -5,35 +5,35 @@ import { readAllRows } from '../paging/large-results.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
 import { integer, text, textOrNull } from '../shared/row.js'
 
-/** Says that a consumer has committed an event's effect. */
+/** Records that a consumer processed an event and committed. */
 export interface Handling {
-  /** This is null for the inbox without a name. */
+  /** Null for the unnamed inbox. */
   readonly consumer: string | null
-  /** The consumer took this time before its effect, so it may be earlier than the relay's receipt. */
+  /** Recorded before the handler runs, so it can be earlier than the relay's receipt. */
   readonly atMs: number
-  /** This is set if a replay with `--again` has repeated the effect. */
+  /** Set if the event was reprocessed by a replay with `--again`. */
   readonly replayId: string | null
 }
 
-/** What the inbox in the outbox's own schema knows of an event. Consumers may also keep their records elsewhere. */
+/** An event's records in the inbox that shares the outbox schema. Consumers may also store their records elsewhere. */
 export interface InboxView {
   readonly access: 'readable' | 'absent' | 'denied' | 'failed'
-  /** The database's error, if the access was denied or has failed. */
+  /** The database error if `access` is `denied` or `failed`. */
   readonly error: string | null
-  /** The oldest record comes first. */
+  /** Sorted oldest first. */
   readonly handled: readonly Handling[]
 }
 
-/** A lookup returns at most this many records of one consumer, which has one for each replay with `--again`. */
+/** Maximum number of records to return per consumer. Each replay with `--again` adds one. */
 const MAX_RECORDS = 1000
 
-/** Reads an event's records. The inbox may belong to another user, so a database error is a part of the result. */
+/** Reads an event's inbox records. Another user may own the inbox, so query errors are returned instead of thrown. */
 export async function readInbox(executor: SqlExecutor, schema: string, id: string, options?: SqlCallOptions): Promise<InboxView> {
   const { quoted, dialect, migration } = await engineOf(executor, options)
   const outbox = quoted(schema)
   const columns = `i.replay_id, ${dialect.milliseconds('i.handled_at', 'at_ms')}`
   const queries = {
-    // The primary key begins with the consumer. The limit keeps this one lookup for each, where a join could read the whole table.
+    // The primary key starts with the consumer. LIMIT forces one lookup per consumer, whereas a join could scan the whole table.
     inbox_events: `SELECT c.consumer, ${columns}
       FROM (${dialect.consumers(outbox)}) c
       CROSS JOIN LATERAL (
@@ -46,7 +46,7 @@ export async function readInbox(executor: SqlExecutor, schema: string, id: strin
       ORDER BY c.consumer, i.replay_id`,
     inbox: `SELECT NULL AS consumer, ${columns} FROM ${outbox}.inbox i WHERE i.event_id = :id ORDER BY i.replay_id`,
   }
-  // A query of a missing table would put an error into the server's log at each refresh of the console.
+  // Check which tables exist first. Querying a missing table would log a server error every time the console refreshes.
   const tables = (await executor.execute(migration.tables(schema), options)).rows.map((row) => text(row, 'name'))
   const found = Object.entries(queries).filter(([table]) => tables.includes(table))
   const handled: Handling[] = []

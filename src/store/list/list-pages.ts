@@ -1,5 +1,5 @@
-// A list's filters may fit several indexes, and nobody knows in advance which is the most selective. So this reads one page of
-// each index in turn, and stops as soon as one has the whole answer. A list costs a small multiple of what its best index costs.
+// A filter can match multiple indexes, and we can't know in advance which is the most selective. We read one page from each index
+// in turn and stop as soon as one scan completes, so the total cost is a small multiple of using the best index.
 import type { SqlParameter, SqlRow } from '../../core/ports/index.js'
 import {
   type AccessPath,
@@ -13,7 +13,7 @@ import {
 import { endOfPage, endsOfSlices, exceedsRows, matchesInPage, type RangePage } from './list-sql.js'
 import { integer, integerOrNull, text } from '../shared/row.js'
 
-/** The first page has at least this many entries, and each further one is `GROWTH` times as large, up to the maximum. */
+/** Minimum size of the first page. Pages grow by a factor of `GROWTH` up to the maximum. */
 const MIN_PAGE_ROWS = 1000
 const MAX_PAGE_ROWS = 100_000
 const GROWTH = 4
@@ -23,10 +23,10 @@ export interface PageReader extends ListContext {
   readonly readStatuses: (chosen: string, parameters: Record<string, SqlParameter>) => Promise<readonly SqlRow[]>
 }
 
-/** Reads one page for each call of `next()`, and returns the matches when it has them all. */
+/** Reads one page per `next()` call and returns all matches when the scan completes. */
 type Scan = AsyncGenerator<void, readonly SqlRow[], void>
 
-/** Returns the statuses of the first matches in one table, in no particular order. They may be more than the limit. */
+/** Returns the statuses of the first matches in a table, unsorted. The result can exceed the limit. */
 export async function searchInPages(
   table: ListedTable,
   reader: PageReader,
@@ -41,17 +41,17 @@ export async function searchInPages(
     return readStatuses(matchesInPage(table, reader, parameters, { range, page, limit }), parameters)
   }
 
-  /** Returns the end of the next page, or nothing if that is the last. */
+  /** Returns the next page's end bound, or undefined for the last page. */
   async function findEnd(range: IndexRange, after: RangePage['after']): Promise<RangePage['through']> {
     const [end] = await read(endOfPage(reader, range, after, pageRows))
     if (end === undefined) return undefined
     if (range.order === undefined || range.order.position === 's.event_id') return text(end, 'through')
     const endMs = integerOrNull(end, 'through') ?? undefined
-    // A page has at least one millisecond, however many entries share it.
+    // Advance by at least one millisecond, even if more than a page of entries share that timestamp.
     return endMs !== undefined && endMs === after ? endMs + sign : endMs
   }
 
-  /** One transaction can give millions of events the same time, so a list of all matches divides such a page by their ids. */
+  /** Splits oversized pages by ID for unlimited lists, since one transaction can write millions of events with one timestamp. */
   async function* slicesOf(range: IndexRange, page: RangePage): AsyncGenerator<RangePage, void, void> {
     const ends =
       search.limit === ALL_ROWS && range.table === 'events' ? await read(endsOfSlices(reader, range, page, pageRows)) : []
@@ -90,7 +90,7 @@ export async function searchInPages(
     let found: readonly SqlRow[] = []
     for (const range of ranges) found = found.concat(yield* scanRange(range))
     if (ranges.length < 2 || !isTimed(search)) return found
-    // Of a period, the first receipts count, whichever ranges they are in.
+    // For a time range, apply the limit by receipt time across all index ranges.
     return found.toSorted((a, b) => sign * (integer(a, 'since_ms') - integer(b, 'since_ms'))).slice(0, search.limit)
   }
 

@@ -1,4 +1,4 @@
-// Builds the queries that choose the rows of a list. Each selects `id` and `destination`, where null stands for all destinations.
+// Builds the queries that select the rows to list. Each returns `id` and `destination`, where null means all destinations.
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
 import type { EventSearch } from '../shared/engine-port.js'
 import {
@@ -14,18 +14,18 @@ import { conditionsFor } from '../shared/search.js'
 
 type Parameters = Record<string, SqlParameter>
 
-/** A keyset page of an ordered range, in the direction of the list. A bound is an id or Unix milliseconds, and may be missing. */
+/** A keyset page of an ordered range, in list order. Each optional bound is an ID or a Unix timestamp in milliseconds. */
 export interface RangePage {
   readonly after?: string | number | undefined
   readonly through?: string | number | undefined
   readonly slice?: PageSlice
 }
 
-/** The events of a page that have the ids from `first` through `last`. */
+/** The events in a page with IDs from `first` through `last`. */
 export interface PageSlice {
   readonly first: string
   readonly last: string
-  /** True if the primary key has fewer entries between these ids than the whole page has. */
+  /** True if scanning this ID range in the primary key reads no more entries than scanning the whole page. */
   readonly isDense?: boolean
 }
 
@@ -33,10 +33,10 @@ export const directionOf = ({ order }: EventSearch): string => (order === 'oldes
 const all = (conditions: readonly string[]): string => [...conditions, 'true'].join(' AND ')
 const hasOutcome = (search: EventSearch): string => `s.outcome IN ('${outcomesOf(search).join("', '")}')`
 const aliasOf = ({ table }: IndexRange): string => (table === 'events' ? 'e' : 's')
-// To PostgreSQL, a hint is a comment.
+// PostgreSQL ignores these hints.
 const hintOf = (range: IndexRange): string => `/*+ INDEX(${aliasOf(range)} ${range.index}) */`
 
-/** Returns the query for a filter whose cost follows from the limit or from its ids, and nothing for any other filter. */
+/** Returns a single query if its cost is bounded by the limit or a list of IDs. Returns undefined if paging is required. */
 export function matchesAtOnce(context: ListContext, parameters: Parameters): string | undefined {
   const { outbox, dialect, search } = context
   const { limit, ids, eventVersion } = search
@@ -49,7 +49,7 @@ export function matchesAtOnce(context: ListContext, parameters: Parameters): str
 
   const direction = directionOf(search)
   const byTime = `e.created_at ${direction}, e.id ${direction}`
-  // Services may bring ids that do not grow with time. The only index by time is that of each type, so these are merged.
+  // Services can supply IDs that aren't time-ordered. There's no index on time alone, so merge the per-type index ranges.
   return `SELECT e.id, NULL AS destination
     FROM (${dialect.eventTypes(outbox)}) t
     CROSS JOIN LATERAL (
@@ -64,7 +64,7 @@ export function matchesAtOnce(context: ListContext, parameters: Parameters): str
     LIMIT ${limit}`
 }
 
-/** Selects `through`, the position of the last of the next `rows` entries of a range. It selects no row if fewer are left. */
+/** Selects `through`, the position `rows` entries further into a range. The result is empty if fewer entries remain. */
 export function endOfPage(context: ListContext, range: IndexRange, after: RangePage['after'], rows: number): SqlStatement {
   const { outbox, dialect } = context
   const parameters: Parameters = {}
@@ -82,7 +82,7 @@ export function endOfPage(context: ListContext, range: IndexRange, after: RangeP
   return { sql, parameters, repeatable: true }
 }
 
-/** Selects the `id` at both ends of each slice of `rows` events, and their `total`, if a page of `events` has over two slices. */
+/** Splits a page into slices of `rows` events and selects each boundary `id` and the `total`. Empty for two slices or fewer. */
 export function endsOfSlices(context: ListContext, range: IndexRange, page: RangePage, rows: number): SqlStatement {
   const parameters: Parameters = {}
   const sql = `SELECT ${context.dialect.asText('n.id')} AS id, n.total
@@ -97,7 +97,7 @@ export function endsOfSlices(context: ListContext, range: IndexRange, page: Rang
   return { sql, parameters, repeatable: true }
 }
 
-/** Selects a row if more than `rows` events of any page have their ids within a slice. */
+/** Returns a row if a slice's ID range contains more than `rows` events, including events outside the current page. */
 export function exceedsRows(context: ListContext, slice: PageSlice, rows: number): SqlStatement {
   const parameters: Parameters = {}
   const sql = `SELECT 1 AS found
@@ -124,9 +124,9 @@ export function matchesInPage(
   const { outbox, dialect, search } = context
   const { ofEvent } = conditionsFor(search, parameters, dialect)
   const isInPage = inPage(context, range, page, parameters)
-  // Conditions inside a CASE cannot lead the planner to another index, where the page would not limit what it reads.
+  // Wrapping conditions in CASE stops the planner from choosing another index, where the page bounds wouldn't limit the scan.
   if (range.table === 'events') {
-    // A lost event has no row in the list. If it counted towards the limit, the rest of its page would be skipped.
+    // Exclude lost events because they aren't listed. If they counted toward the limit, the rest of the page would be skipped.
     const lacksReceipt = dialect.notExists(`${outbox}.receipts s WHERE s.event_id = e.id AND ${hasOutcome(search)}`)
     const isNotQueued = dialect.notExists(`${outbox}.queue q WHERE q.event_id = e.id`)
     const hasRow = table === 'events' ? `NOT (${lacksReceipt} AND ${isNotQueued})` : 'true'
@@ -135,7 +135,7 @@ export function matchesInPage(
     const condition = `${indexed} AND CASE WHEN ${all([other, ...ofEvent])} THEN ${hasRow} END`
     return matchesOfEvents(table, context, parameters, condition, limit, hintOf({ ...range, index }))
   }
-  // The row's copy of the type saves most lookups of the event.
+  // Checking the denormalized event type first avoids most lookups in `events`.
   const ofType = search.eventType === undefined ? [] : ['COALESCE(s.event_type = :eventtype, true)']
   const eventMatches = `(SELECT ${all(ofEvent)} FROM ${outbox}.events e WHERE e.id = s.event_id)`
   return `SELECT ${hintOf(range)} s.event_id AS id, s.destination
@@ -146,7 +146,7 @@ export function matchesInPage(
     LIMIT ${limit}`
 }
 
-/** Selects the first matches among the events that meet a condition, in the order of writing. */
+/** Selects the first matches among the events that meet a condition, sorted by creation time. */
 function matchesOfEvents(
   table: ListedTable,
   context: ListContext,
@@ -157,7 +157,7 @@ function matchesOfEvents(
 ): string {
   const { outbox, search } = context
   const direction = directionOf(search)
-  // The limit makes this one lookup for each event.
+  // LIMIT forces one lookup per event.
   const rowsOfEach = () => `CROSS JOIN LATERAL (
       SELECT /*+ INDEX(s ${table === 'queue' ? 'queue_event' : 'PRIMARY'}) */ s.destination
       FROM ${outbox}.${table} s
@@ -174,7 +174,7 @@ function matchesOfEvents(
     LIMIT ${limit}`
 }
 
-/** Tests the columns of the row `s`, and then those conditions that need a lookup. */
+/** Checks the columns of row `s` first, followed by the conditions that require a lookup. */
 function isMatch(
   table: ListedTable,
   { outbox, dialect, search }: ListContext,
@@ -219,7 +219,7 @@ function inPage({ dialect, search }: ListContext, range: IndexRange, page: Range
   return all([condition, ...inPeriod, ...compare(beyond, 'after'), ...compare(upTo, 'through')])
 }
 
-/** A range without an order is sorted by the time of writing. */
+/** Unordered ranges are sorted by creation time. */
 function orderOf({ outbox, search }: ListContext, { order }: IndexRange): string {
   const columns = order?.columns ?? [`(SELECT e.created_at FROM ${outbox}.events e WHERE e.id = s.event_id)`, 's.event_id']
   return columns.map((column) => `${column} ${directionOf(search)}`).join(', ')

@@ -16,7 +16,7 @@ export interface QueuedGroup {
   /** The error message of one of the events. */
   readonly error: string | null
   readonly events: number
-  /** The time at which the oldest event became due or failed. */
+  /** When the oldest event became due or failed. */
   readonly oldestMs: number | null
 }
 
@@ -93,7 +93,7 @@ async function readGroupsOfPage(
   filter: ActionFilter,
   options?: PagingOptions,
 ): Promise<readonly QueuedGroup[]> {
-  // A group that is small in one page may be among the largest of all pages.
+  // Don't limit the groups per page. A group that's small in one page can be among the largest overall.
   const isOneOfSeveral = (filter.part?.after ?? filter.part?.through) !== undefined
   const { quoted, dialect } = await engineOf(executor, options)
   const parameters: Record<string, SqlParameter> = {}

@@ -3,7 +3,7 @@ import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { integer, text } from '../shared/row.js'
 
-/** At up to 4 bytes a character, these sizes stay below the Data API's 64 KB a row and 1 MiB a response. */
+/** At up to 4 bytes per character, these sizes fit the Data API limits of 64 KB per row and 1 MiB per response. */
 const chunkCharacters = 12_000
 const chunksPerCall = 20
 
@@ -30,21 +30,21 @@ export async function readPayload(
 export interface PayloadReading {
   readonly id: string
   readonly actor: string
-  /** A UUID that is new for each reading. */
+  /** A new UUID for each read. */
   readonly request: string
   /** Reading stops at the last whole character within this many bytes. By default, the whole payload is read. */
   readonly maxBytes?: number | undefined
 }
 
-/** In Base64, these sizes stay below the Data API's 64 KB a row and 1 MiB a response. */
+/** After Base64 encoding, these sizes fit the Data API limits of 64 KB per row and 1 MiB per response. */
 const rowBytes = 45_000
 const bytesPerCall = 15 * rowBytes
 
 /**
- * Yields a payload part by part, and nothing if the event does not exist. The audit log has its entry before the first part.
- * It reads by bytes, because the database finds a character position only by scanning all text before it.
+ * Yields a payload in chunks, or nothing if the event doesn't exist. The audit entry is written before the first chunk is
+ * yielded. Uses byte offsets because seeking to a character offset requires scanning all preceding text.
  *
- * @throws OutboxError if the event is deleted between two parts
+ * @throws OutboxError if the event is deleted between chunks
  */
 export async function* streamPayload(
   executor: SqlExecutor,

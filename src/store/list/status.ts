@@ -2,7 +2,7 @@ import type { SqlRow } from '../../core/ports/index.js'
 import type { StatusName } from '../shared/engine-port.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 
-/** Describes an event at one of its destinations, as the view `status` does. */
+/** An event's status at one destination, matching the `status` view. */
 export interface EventStatus {
   readonly id: string
   readonly eventType: string
@@ -11,18 +11,18 @@ export interface EventStatus {
   /** This is empty if the event has no route. */
   readonly destination: string
   readonly status: StatusName
-  /** The time at which it became due, failed, or was delivered or discarded. It is null if that time is infinite. */
+  /** When the event became due, failed, or was delivered or discarded. Null if the timestamp is infinite. */
   readonly sinceMs: number | null
-  /** Describes what the event is waiting for. It is null once the event has left the queue. */
+  /** What the event is waiting for, or null if it's no longer queued. */
   readonly waitsFor: string | null
-  /** The id of the first queued event of its ordering key, if that is an earlier one. */
+  /** The ID of the first queued event with the same ordering key, or null if there's no earlier event. */
   readonly blockedBy: string | null
   /** Number of delivery attempts, including a successful one. */
   readonly attempts: number
   readonly createdAtMs: number
   readonly nextAtMs: number | null
   readonly brokerMessageId: string | null
-  /** The time of the last failed attempt. It is null if there was none, or if the event has left the queue. */
+  /** The time of the last failed attempt. Null if there wasn't one or the event is no longer queued. */
   readonly triedAtMs: number | null
   readonly lastErrorCode: string | null
   readonly lastError: string | null

@@ -31,11 +31,11 @@ export async function readDestinations(
   }))
 }
 
-/** Describes what relays have recorded about the rate at which a destination takes events. */
+/** What relays recorded about how fast a destination accepts events. */
 export interface DestinationPace {
   readonly destination: string
   readonly maxPerSecond: number | null
-  /** True while relays back off from a destination that responds, but has rejected all of their recent requests. */
+  /** True while relays are backing off from a destination that's reachable but rejected all recent requests. */
   readonly rejectsAll: boolean
 }
 

@@ -3,10 +3,10 @@ import { engineOf } from '../engine.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
 import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/engine-port.js'
 
-/** MySQL's error for a statement that needs a global privilege, which no role of the outbox has. */
+/** The MySQL error for a missing global privilege. Outbox roles never have global privileges. */
 const GLOBAL_PRIVILEGE_DENIED = 1227
 
-/** This is the advice of code that knows only that a permission is missing. If it is not found, the message has both. */
+/** Matches the generic permission advice that we replace. If nothing matches, the specific advice is simply appended. */
 const GENERAL_ADVICE =
   /[;:] (?:the user of .* lacks a permission|if it belongs to the outbox|grant it outbox_|grant USAGE|migrate as an).*$/
 
@@ -15,7 +15,7 @@ function isDenial(error: unknown): boolean {
   return error instanceof OutboxError && isDenial(error.cause)
 }
 
-/** Throws the error of a migration again. If privileges were missing, it then has the statements that grant all of them. */
+/** Rethrows a migration error. For a permission error, adds the statements that grant all missing privileges. */
 export async function explainRefusedMigration(
   error: unknown,
   context: PrivilegeContext,
@@ -28,18 +28,18 @@ export async function explainRefusedMigration(
   throw error
 }
 
-/** Throws an error again. If the user was refused and lacks some of these roles, it then has the statement that grants them. */
+/** Rethrows an error. For a permission error, adds the statement that grants any of these roles that the user is missing. */
 export async function explainMissingRoles(error: unknown, context: PrivilegeContext, roles: readonly string[]): Promise<never> {
   if (isDenial(error)) await replaceAdvice(error as Error, context, (advisor) => advisor.forRoles(context, roles))
   throw error
 }
 
-/** Says what the outbox cannot do for lack of privileges of the user who has just migrated it. */
+/** Describes the features that are unavailable because the migrating user is missing privileges. */
 export async function readLimitations(context: PrivilegeContext): Promise<readonly string[]> {
   return (await engineOf(context.database, context)).privileges.readLimitations(context)
 }
 
-/** The error keeps its class and its codes, by which callers decide what to do. */
+/** Modifies the message in place because callers depend on the error's class and codes. */
 async function replaceAdvice(
   error: Error,
   context: PrivilegeContext,
@@ -49,7 +49,7 @@ async function replaceAdvice(
     const advice = await advise((await engineOf(context.database, context)).privileges)
     if (advice !== undefined) error.message = `${error.message.replace(GENERAL_ADVICE, '')}; ${advice}`
   } catch (failure) {
-    // The first error matters more than the one that kept us from explaining it.
+    // Don't let a failed diagnosis hide the original error.
     if (!(failure instanceof OutboxError)) throw failure
   }
 }

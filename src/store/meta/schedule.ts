@@ -2,15 +2,15 @@ import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports
 import { engineOf } from '../engine.js'
 import { integer, text } from '../shared/row.js'
 
-/** Says how a deployment runs its relay. */
+/** How a deployment schedules its relay. */
 export interface RelaySchedule {
-  /** This is any text, because a later release may have recorded a profile that this one does not know. */
+  /** A plain string because a later release may record a profile that this release doesn't know. */
   readonly profile: string
-  /** The interval at which relay passes start. The doorbell starts more in between. */
+  /** The interval between scheduled relay runs. The doorbell can start additional runs. */
   readonly tickSeconds: number
 }
 
-/** Records the schedule for `outbox status`. Null says that the migration does not know it. */
+/** Records the schedule for `outbox status`. Pass null if the schedule is unknown. */
 export async function recordSchedule(
   executor: SqlExecutor,
   schema: string,
@@ -24,7 +24,7 @@ export async function recordSchedule(
   await executor.execute({ sql: `UPDATE ${quoted(schema)}.meta SET ${values}`, parameters, repeatable: true }, options)
 }
 
-/** Returns null if the last migration has recorded no schedule. */
+/** Returns null if the last migration didn't record a schedule. */
 export async function readSchedule(
   executor: SqlExecutor,
   schema: string,

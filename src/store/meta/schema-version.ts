@@ -4,12 +4,12 @@ import { schemaVersion } from '../shared/check-schema.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { readMeta } from './meta.js'
 
-/** Tells whether the schema is that of an earlier release, which may lack this one's routines. */
+/** Returns whether the schema is from an earlier release, in which case this release's routines may be missing. */
 export async function isSchemaBehind(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<boolean> {
   return (await readMeta(executor, schema, options)).schemaVersion < schemaVersion
 }
 
-/** @throws SchemaError if the schema's version is below the one that the action needs */
+/** @throws SchemaError if the schema version is older than the action requires */
 export async function requireVersion(
   executor: SqlExecutor,
   schema: string,
@@ -23,9 +23,10 @@ export async function requireVersion(
 }
 
 /**
- * MySQL's routines get new names when they change, and the call of a missing one would be retried until its deadline.
+ * Fails fast on an outdated MySQL schema. Routines are renamed whenever they change, and calls to a missing routine would be
+ * retried until the deadline.
  *
- * @throws SchemaError if a MySQL outbox lacks this release's routines
+ * @throws SchemaError if a MySQL outbox is missing this release's routines
  */
 export async function requireRoutines(
   executor: SqlExecutor,

@@ -4,7 +4,7 @@ import { nameOfEngine, type EngineName } from '../shared/engine-name.js'
 import { boolean, single, text } from '../shared/row.js'
 
 /**
- * Checks that a connection has reached the outbox that it is meant for, and returns warnings. The schema must be up to date.
+ * Checks that a connection points to the intended outbox and returns any warnings. The schema must be up to date.
  *
  * @throws SchemaError if the outbox belongs to another service's database.
  */
@@ -21,11 +21,11 @@ export async function checkPlacement(
 
 const readOnlySql = {
   postgres: 'SELECT pg_is_in_recovery() AS read_only',
-  // Aurora's readers have only innodb_read_only.
+  // Aurora readers only set innodb_read_only.
   mysql: 'SELECT @@GLOBAL.read_only OR @@GLOBAL.innodb_read_only AS read_only',
 }
 
-/** Tells whether the whole server refuses writes, as a replica does. */
+/** Returns whether the whole server is read-only, such as a replica. */
 export async function isServerReadOnly(executor: SqlExecutor): Promise<boolean> {
   const sql = readOnlySql[await nameOfEngine(executor)]
   return boolean(single((await executor.execute({ sql, repeatable: true })).rows), 'read_only')
@@ -33,11 +33,11 @@ export async function isServerReadOnly(executor: SqlExecutor): Promise<boolean> 
 
 const sessionUserSql: Readonly<Record<EngineName, string>> = {
   postgres: 'SELECT CAST(session_user AS text) AS name',
-  // The host follows the last "@". The user's name may have one too.
+  // Strip the host at the last "@" because the user name can also contain one.
   mysql: `SELECT REGEXP_REPLACE(USER(), '@[^@]*$', '') AS name`,
 }
 
-/** Reads the name of the user who logged in, whatever role the session has switched to. */
+/** Returns the name of the authenticated user, even if the session switched roles. */
 export async function readSessionUser(executor: SqlExecutor): Promise<string> {
   const sql = sessionUserSql[await nameOfEngine(executor)]
   return text(single((await executor.execute({ sql, repeatable: true })).rows), 'name')

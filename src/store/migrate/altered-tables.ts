@@ -2,7 +2,7 @@ import type { Engine } from '../shared/engine-port.js'
 import type { Catalogue } from '../schema/port.js'
 import { columnSql, type ColumnDefinition, type SchemaStatement } from '../schema/statements.js'
 
-/** A difference that the migration leaves to a person, because correcting it can rewrite a table or lose data. */
+/** Schema drift that must be fixed manually because the fix can rewrite a table or lose data. */
 export interface SchemaProblem {
   readonly problem: string
   /** The SQL that corrects it. */
@@ -32,7 +32,7 @@ export function findAlteredTables(
       const found = catalogue.get(`column ${table}.${name}`)
       const difference = found === undefined ? undefined : compareColumn(column, found)
       if (difference !== undefined) report(`column ${table}.${name} ${difference}`, engine.migration.restoreColumn(column))
-      // A column of a later migration has a statement of its own, which the migrator can run again.
+      // Columns added by later migrations have separate statements, so the migrator can restore them automatically.
       if (found === undefined && original.includes(column))
         report(`column ${table}.${name} is missing`, `ADD COLUMN ${name} ${columnSql(column)}`)
     }
@@ -46,7 +46,7 @@ export function findAlteredTables(
       )
     }
 
-    // Only MySQL's catalogue has this key, and only for a collation that ignores case.
+    // This catalog key only exists on MySQL, for case-insensitive collations.
     const collation = columns.map(({ name }) => catalogue.get(`collation ${table}.${name}`)).find((found) => found !== undefined)
     if (collation !== undefined) {
       const cure = 'CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
@@ -63,7 +63,7 @@ export function findAlteredTables(
   return [...problems, ...findNonUnicodeRoutines(engine.quoted(schema), catalogue)]
 }
 
-/** On MySQL, a routine that 0.1.0 created beside a latin1 or utf8mb3 database rejects other characters. */
+/** On MySQL, routines that 0.1.0 created from a latin1 or utf8mb3 database reject characters outside that character set. */
 function findNonUnicodeRoutines(outbox: string, catalogue: Catalogue): readonly SchemaProblem[] {
   const drops = [...catalogue]
     .filter(([key]) => key.startsWith('not unicode '))

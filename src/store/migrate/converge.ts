@@ -15,22 +15,22 @@ import type { Catalogue, PlanFile, PlanStatements, RequiredState, SchemaDefiniti
 import type { IndexDefinition } from '../schema/statements.js'
 
 export interface Convergence {
-  /** The files of which this call ran statements or wrote the record, in order. */
+  /** The files that this call executed or recorded, in order. */
   readonly applied: readonly string[]
   /** The rows, sequences and indexes that this call restored. */
   readonly restored: readonly string[]
-  /** What is still wrong, and needs a person. */
+  /** Remaining problems that must be fixed manually. */
   readonly problems: readonly SchemaProblem[]
 }
 
 /**
- * Creates whatever the database lacks of `definition`. Any step may be the last one, so their order matters:
+ * Creates any parts of `definition` that are missing. The migration can be interrupted after any step, so the order matters:
  *
- * 1. Numbered migrations come first. Once one is recorded, an older release's migrator leaves the schema alone.
- * 2. New indexes, routines and their grants come before the replacements that use them.
- * 3. A new `events` accepts rows only once its triggers exist.
- * 4. `schema_version` rises after them, so this release's relays refuse to run on an unfinished upgrade.
- * 5. Indexes that were lost are built last, because that can use up the time, unless a view can't be created without them.
+ * 1. Numbered migrations run first. Once one is recorded, an older release's migrator won't modify the schema.
+ * 2. New indexes, routines and their grants are created before the replacements that use them.
+ * 3. A new `events` table only accepts rows once its triggers exist.
+ * 4. `schema_version` is updated after these steps so that this release's relays won't run on a partial upgrade.
+ * 5. Lost indexes are rebuilt last because that can use up the remaining time, unless a view requires them.
  */
 export async function converge(
   target: MigrationTarget,
@@ -55,7 +55,7 @@ export async function converge(
 
   const bootstrap = migration.bootstrap(context.schema, catalogue)
   if (bootstrap.length > 0) await migration.run(context, 'migrations', () => Promise.resolve(bootstrap))
-  // An upgrade never holds one table's lock while it waits for another's. Nobody can be using the tables of a new outbox.
+  // Upgrades apply one file at a time to avoid holding one table lock while waiting for another. New tables aren't in use yet.
   const isNew = found.recorded.length === 0 && !catalogue.has('table events')
   await applyFiles(definition.migrations, isNew && migration.hasTransactionalDdl ? 'together' : 'one by one')
   // An outbox that has a trigger may be in use, even if it is empty.
@@ -67,7 +67,7 @@ export async function converge(
   catalogue = await buildRequiredIndexes(target, await findNewIndexes(target, definition, catalogue), catalogue)
 
   const { additions, replacements } = orderFunctions(migration, definition.functions, catalogue)
-  // New routines lock nothing that is in use, so they can share a transaction.
+  // Creating routines doesn't lock anything that's in use, so they can share a transaction.
   await applyFiles(additions, 'together')
   const isInUse = found.recorded.some(({ name }) => name === definition.grants.name)
   if (isInUse && !replacements.every(isRecorded)) {
@@ -82,7 +82,7 @@ export async function converge(
 
   const grants = await planGrants(target, catalogue)
   if (!isRecorded(definition.grants) || grants.status === 'wrong') {
-    // If another migrator has recorded the file in the meantime, it has also applied the grants.
+    // If a concurrent migrator recorded the file, it also applied the grants.
     const plan: PlanFile = (_executor, _file, isRecordedNow) =>
       Promise.resolve(isRecordedNow && !isRecorded(definition.grants) ? [] : grants.statements)
     applied.push(...(await migration.apply(context, [definition.grants], plan)))
@@ -104,7 +104,9 @@ export async function converge(
   }
 }
 
-/** Returns the files of the routines that this release lacks on a later schema. Where routines keep their names, it lacks none. */
+/**
+ * Returns the files for this release's routines that a newer schema is missing. Always empty if routine names aren't versioned.
+ */
 export function findMissingRoutines(
   { engine: { migration } }: MigrationTarget,
   definition: SchemaDefinition,
@@ -117,8 +119,8 @@ export function findMissingRoutines(
 }
 
 /**
- * Adds this release's routines, with their grants, to a schema that a later release has installed or upgraded. Everything else is
- * the later release's, including the records in `migrations`. Returns the files whose routines were missing.
+ * Adds this release's routines and their grants to a schema that a later release installed or upgraded. Everything else is left
+ * unchanged, including the `migrations` table. Returns the files that had missing routines.
  */
 export async function addOwnRoutines(
   target: MigrationTarget,
@@ -169,7 +171,7 @@ async function findNewIndexes(
   )
 }
 
-/** Stops the upgrade if a build fails. Returns the updated catalogue. */
+/** Stops the upgrade if a build fails. Returns the updated catalog. */
 async function buildRequiredIndexes(
   target: MigrationTarget,
   indexes: readonly IndexDefinition[],
@@ -194,7 +196,7 @@ function applyBatch(target: MigrationTarget, files: readonly SchemaFile[], catal
   return migration.apply(target.context, files, async (executor, file, isRecorded) => {
     const statements = migration.describe(file)
     const isRepeatable = file.version === null && statements.every(({ kind }) => kind === 'routine' || kind === 'view')
-    // Another migrator, or an earlier attempt of this one, may have done a part since the catalogue was read.
+    // Another migrator or an earlier attempt may have applied part of the file since we read the catalog.
     const current = isRepeatable && !isRecorded ? catalogue : await readCatalogueOf(target, statements, executor)
     return planFile(statements, current, isRecorded)
   })
@@ -234,8 +236,8 @@ async function restore({ context, engine }: MigrationTarget, missing: readonly R
 }
 
 /**
- * Builds the indexes that existing tables lack. On a large table this can take longer than the Data API allows a statement.
- * That must not fail a deployment, so it becomes a problem that comes with the statements to run directly.
+ * Builds missing indexes on existing tables. On a large table, this can exceed the Data API's statement timeout. That must not
+ * fail the deployment, so failures are returned as problems, along with the SQL to run over a direct connection.
  */
 export async function buildIndexes(
   target: MigrationTarget,

@@ -20,11 +20,11 @@ import { catalogueKey } from '../schema/statements.js'
 export interface SchemaInspection {
   /** Differences that the migration corrects. */
   readonly repairable: readonly string[]
-  /** Differences that need a person. */
+  /** Differences that must be fixed manually. */
   readonly problems: readonly SchemaProblem[]
 }
 
-/** Compares the outbox in the database with this release. It changes nothing, and an operator's privileges are enough. */
+/** Compares the installed outbox with this release. Read-only, and only requires operator privileges. */
 export async function inspectSchema(context: MigrationContext): Promise<SchemaInspection> {
   const engineName = await nameOfEngine(context.database, context)
   const engine = engines[engineName]
@@ -43,14 +43,14 @@ export async function inspectSchema(context: MigrationContext): Promise<SchemaIn
   const sharedRoles = (await readInstalledMeta(target, catalogue))?.sharedRoles ?? true
   const grants = describeWrongGrants(target, await engine.migration.readPermissions(context), sharedRoles)
   const state = await findMissingState(target).catch((error: unknown) => {
-    // The check of the user's role reports this.
+    // Permission errors are reported separately by the role check.
     if (error instanceof SqlError && isPermissionDenied(error)) return []
     throw error
   })
   return { repairable: [...grants, ...state.map(({ name }) => `${name} must be restored`)], problems }
 }
 
-/** Tells whether a later release's schema lacks routines of this one, which the migration of this one adds. */
+/** Returns whether a newer schema is missing this release's routines. Running this release's migration adds them. */
 export async function lacksOwnRoutines(context: MigrationContext): Promise<boolean> {
   const engineName = await nameOfEngine(context.database, context)
   const definition = readSchemaDefinition(engineName)

@@ -33,15 +33,15 @@ export function readCatalogue({ context, engine, statements }: MigrationTarget, 
   return engine.migration.readCatalogue(executor ?? context.database, context, ['migrations', ...objectNames(statements)])
 }
 
-/** Reads only as much of the catalogue as the plan of these statements needs, because a first migration does so for each file. */
+/** Reads only the catalog entries needed to plan these statements, since an initial migration does this for every file. */
 export function readCatalogueOf(
   target: MigrationTarget,
   statements: readonly SchemaStatement[],
   executor: SqlExecutor,
 ): Promise<Catalogue> {
-  // The catalogue finds a trigger by its table, which the statement does not tell.
+  // Triggers are looked up by table, which the statement doesn't record, so read everything.
   if (statements.some(({ kind }) => kind === 'trigger')) return readCatalogue(target, executor)
-  // The name of a column or an index begins with that of its table.
+  // Column and index names are prefixed with their table name.
   const objects = statements.map((statement) => ({ ...statement, name: statement.name.replace(/\..*/, '') }))
   return readCatalogue({ ...target, statements: objects }, executor)
 }
@@ -52,7 +52,7 @@ export async function readRecordedFiles(
   { context, engine }: MigrationTarget,
   catalogue: Catalogue,
 ): Promise<readonly RecordedFile[]> {
-  // Many tools have a table of this name. Ours has checksums.
+  // Many tools create a `migrations` table. We recognize ours by its checksum column.
   if (!catalogue.has('column migrations.checksum')) return []
   const sql = `SELECT name, version, checksum FROM ${engine.quoted(context.schema)}.migrations ORDER BY name`
   const { rows } = await context.database.execute({ sql, repeatable: true }, context)
@@ -66,7 +66,7 @@ export interface InstalledMeta {
   readonly sharedRoles: boolean
 }
 
-/** Reads `meta` of any schema version. Returns null if the table or its row is missing. */
+/** Reads `meta` on any schema version. Returns null if the table or its row is missing. */
 export async function readInstalledMeta(
   { context, engine }: MigrationTarget,
   catalogue: Catalogue,

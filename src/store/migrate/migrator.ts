@@ -26,12 +26,12 @@ import { text } from '../shared/row.js'
 import { allFiles, readInboxMigrations, readSchemaDefinition } from '../schema-files.js'
 
 export interface MigrateOptions extends InstallationClaim {
-  /** The schema of the outbox; created if it is missing. */
+  /** The outbox schema. It's created if it doesn't exist. */
   readonly schema: string
   readonly clock: Clock
-  /** No attempt starts beyond it. A database that is resuming, or tables that are in use, are waited for until then. */
+  /** How long to keep retrying while the database is resuming or tables are locked. No attempt starts after the deadline. */
   readonly deadline: Deadline
-  /** The schema to migrate to. Tests use it to stand in for a later release. Default: that of this release. */
+  /** The target schema, which defaults to this release's schema. Tests override it to simulate a later release. */
   readonly definition?: SchemaDefinition | undefined
 }
 
@@ -39,7 +39,7 @@ export interface InboxMigrationReport {
   readonly schema: string
   /** The names of the files that this call applied, in order. It is empty if the schema was up to date. */
   readonly applied: readonly string[]
-  /** What the migration cannot repair. It is absent if there is nothing. */
+  /** Problems that the migration can't repair, if any. */
   readonly problems?: readonly SchemaProblem[] | undefined
 }
 
@@ -47,21 +47,21 @@ export interface MigrationReport extends InboxMigrationReport {
   readonly schemaVersion: number
   /** The installation that delivers from this outbox, or null if there is none yet. */
   readonly installation: string | null
-  /** The rows, sequences and indexes that this call restored. It is absent if there were none. */
+  /** The rows, sequences and indexes that this call restored, if any. */
   readonly restored?: readonly string[] | undefined
-  /** Signs that the connection has reached the wrong outbox. It is absent if there are none. */
+  /** Any signs that the connection points to the wrong outbox. */
   readonly warnings?: readonly string[] | undefined
 }
 
 /**
- * Installs or upgrades the outbox, and restores whatever of it the database lacks.
+ * Installs or upgrades the outbox and restores any missing objects.
  *
- * It goes by the database's catalogue as well as by the record in `migrations`. So a run that was interrupted anywhere is simply
- * repeated, and two runs at once share the work. A schema of a newer release is left as it is, so that code can be rolled back.
- * On MySQL, it only gets those of this release's routines that it lacks.
+ * The migration checks both the database catalog and the `migrations` table, so you can rerun it after an interruption or run it
+ * concurrently. To support code rollbacks, a newer release's schema is left unchanged, except that missing routines for this
+ * release are added on MySQL.
  *
- * Throws `SchemaError` if the schema holds foreign tables, a migration was edited after it was applied, the schema is too new,
- * another installation or database has the outbox, or a statement failed. Throws `SqlError` if the database cannot be reached.
+ * Throws `SchemaError` if the schema contains unrelated tables, an applied migration was edited, the schema is too new, the
+ * outbox belongs to another installation or database, or a statement fails. Throws `SqlError` if the database is unreachable.
  *
  * @example
  * const deadline = deadlineAfter(systemClock, 120_000)
@@ -116,10 +116,10 @@ export async function migrate(database: SqlDatabase, options: MigrateOptions): P
 }
 
 /**
- * Installs or upgrades the inbox in a consumer's database. The inbox may share a schema with the consumer's tables, so it keeps
- * no record of its migrations: the catalogue alone says which are missing.
+ * Installs or upgrades the inbox in a consumer's database. The inbox can share a schema with the consumer's tables, so it doesn't
+ * use a migrations table. Pending migrations are detected from the catalog.
  *
- * Throws `SchemaError` if a statement failed, and `SqlError` if the database cannot be reached.
+ * Throws `SchemaError` if a statement fails, or `SqlError` if the database is unreachable.
  *
  * @example
  * await migrateInbox(database, { schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
@@ -159,15 +159,16 @@ async function shareInbox({ context, engine: { migration } }: MigrationTarget): 
 
 const unlessEmpty = <Item>(items: readonly Item[]): readonly Item[] | undefined => (items.length === 0 ? undefined : items)
 
-/** Reads the catalogue of a schema that is empty or an outbox, and refuses any other. */
+/** Reads the schema's catalog. Throws unless the schema is empty or contains an outbox. */
 async function readOwnCatalogue(target: MigrationTarget): Promise<Catalogue> {
   const { context, engine } = target
-  // The tables are listed first, so that those of a concurrent installation are recognised by the catalogue.
+  // List the tables before reading the catalog so that tables created by a concurrent migration are recognized as ours.
   const { rows } = await context.database.execute(engine.migration.tables(context.schema), context)
   const catalogue = await readCatalogue(target)
   const tables = rows.map((row) => text(row, 'name')).filter((name) => !/^inbox(_|$)/.test(name))
   if (tables.length === 0 || catalogue.has('column meta.min_relay_version')) return catalogue
-  // Without `meta`, only our own record proves that a table such as `events` is ours. A foreign one must never get our trigger.
+  // Without `meta`, only our migration records prove that a table such as `events` is ours. Never add our trigger to another
+  // table.
   if (catalogue.has('column migrations.checksum')) {
     const recorded = await readRecordedFiles(target, catalogue)
     const usesOurNames = target.statements.some(({ kind, name }) => kind === 'table' && tables.includes(name))
@@ -179,7 +180,7 @@ async function readOwnCatalogue(target: MigrationTarget): Promise<Catalogue> {
   )
 }
 
-/** Adds altered tables to the error of a failed statement, because they are its likely cause. */
+/** Adds details of altered tables to a statement's error because they're the likely cause. */
 function withAlteredTables(error: unknown, { context, engine, statements }: MigrationTarget, catalogue: Catalogue): unknown {
   const problems = findAlteredTables(engine, context.schema, statements, catalogue)
   if (!(error instanceof OutboxError) || problems.length === 0) return error

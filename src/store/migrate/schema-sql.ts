@@ -32,12 +32,12 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
   const { migration } = engine
   const definition = readSchemaDefinition(engineName)
   const { releases } = readManifest()
-  // Running a file again could wait for open writers, and hold up new ones.
+  // Skip unchanged files. Reapplying one could wait for open write transactions and block new ones.
   const functions = definition.functions.filter((file) => from === undefined || !isInstalledIn(releases, from, engineName, file))
   const { additions, replacements } = orderFunctions(migration, functions, new Map())
   const files = [...migrationsAfter(definition.migrations, from, OLDEST_OUTBOX_VERSION), ...additions, ...replacements]
   const wanted = describeFiles(engine, allFiles(definition))
-  // A new outbox has no routines of earlier releases.
+  // A new outbox doesn't contain routines from earlier releases.
   const applicable = wanted.grants.filter(({ ifExists }) => ifExists !== true || from !== undefined)
   const grants = [...migration.grantStatements(schema, { ...wanted, grants: applicable }), ...shareInbox(migration, schema)]
   const steps: readonly ScriptStep[] = [
@@ -59,7 +59,7 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
   )
 }
 
-/** Returns the installation or an upgrade of the inbox as an SQL script, for a consumer's database. */
+/** Returns a SQL script that installs or upgrades the inbox in a consumer's database. */
 export function inboxSql({ schema, engine = 'postgres', from }: ScriptOptions): string {
   const { migration } = engines[engine]
   const steps = migrationsAfter(readInboxMigrations(engine), from, 1).map((file) => ({

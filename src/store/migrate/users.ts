@@ -4,11 +4,11 @@ import { ownRole } from '../schema/grants.js'
 import type { MigrationContext, UserOwners } from '../schema/port.js'
 
 /**
- * Makes the functions' database users, or gives those that are there their password. Each has its rights by its role, and may connect to this
- * database.
+ * Creates the functions' database users, or resets their passwords if they exist. Each user gets its privileges from its role and
+ * is allowed to connect to this database.
  *
- * Throws `SchemaError`: the database's own user lacks a right (the message says which statement gives it), or a name is no
- * good. Throws `SqlError` if the database cannot be reached at all.
+ * Throws `SchemaError` if a name is invalid or the migrating user is missing a privilege, in which case the message includes the
+ * statement to run. Throws `SqlError` if the database is unreachable.
  *
  * @example
  * await makeUsers({ database, schema: 'outbox', clock, deadline }, [{ role: 'relay', name: 'orders_relay', password }])
@@ -17,7 +17,7 @@ export async function makeUsers(context: MigrationContext, users: readonly Datab
   if (users.length > 0) await (await engineOf(context.database, context)).migration.makeUsers(context, users)
 }
 
-/** Reads from a user's roles which outboxes it belongs to. */
+/** Determines which outboxes a user belongs to, based on its roles. */
 export async function findOwners(context: MigrationContext, name: string): Promise<UserOwners> {
   const { migration } = await engineOf(context.database, context)
   const memberships = await migration.readMemberships(context, name, alternateName(name))
@@ -28,16 +28,16 @@ export async function findOwners(context: MigrationContext, name: string): Promi
   }
 }
 
-/** Throws `SchemaError` unless the user is there, may log in, and has the rights of its role. */
+/** Throws `SchemaError` unless the user exists, can log in and has its role's privileges. */
 export async function checkUser(context: MigrationContext, user: DatabaseUser): Promise<void> {
   await (await engineOf(context.database, context)).migration.checkUser(context, user)
 }
 
-/** The roles to grant to services and to people. */
+/** The roles to grant to services and operators. */
 export interface RoleNames {
   readonly writer: string
   readonly operator: string
-  /** This is present only if the roles do not exist, because the user may not create them. */
+  /** Set if the roles don't exist because the user isn't allowed to create them. */
   readonly absent?: true
 }
 

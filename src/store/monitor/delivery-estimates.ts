@@ -1,11 +1,11 @@
-// Estimates the deliveries of each minute on an outbox that is too busy to count them.
+// Estimates deliveries per minute when an outbox is too busy to count them exactly.
 import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { SqlDialect } from '../shared/dialect.js'
 import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, text } from '../shared/row.js'
 
-/** The deliveries to a destination in one minute. Minute 0 is the last one. */
+/** The deliveries to a destination in one minute. Minute 0 is the most recent. */
 export interface MinuteOfDeliveries {
   readonly name: string
   readonly minute: number
@@ -13,16 +13,16 @@ export interface MinuteOfDeliveries {
 }
 
 interface Estimation {
-  /** The deliveries of the last `countedSeconds`, which are exact. */
+  /** Exact delivery counts for the last `countedSeconds`. */
   readonly counted: readonly MinuteOfDeliveries[]
   readonly countedSeconds: number
-  /** How many receipts are read of each earlier minute, and of each destination. */
+  /** Number of receipts to sample per earlier minute and per destination. */
   readonly sampleSize: number
 }
 
 const minutes = Array.from({ length: 60 }, (_, minute) => minute)
 
-/** Completes the counted deliveries to a whole hour. The parts of one minute must be added up. */
+/** Extends the exact counts to a full hour using estimates. The caller must sum multiple entries for the same minute. */
 export async function estimateDeliveries(
   executor: SqlExecutor,
   schema: string,
@@ -38,7 +38,7 @@ export async function estimateDeliveries(
     return extrapolate(rows, sampleSize).map((estimate) => ({ ...estimate, minute }))
   })
 
-  // A sample of all destinations would miss a quiet one, so each one's newest deliveries are counted too.
+  // A combined sample would miss low-traffic destinations, so also count each destination's newest deliveries.
   const newest = (await read(newestSql(quoted(schema), dialect, sampleSize), ['name', 'minute'])).map((row) => ({
     name: text(row, 'name'),
     minute: integer(row, 'minute'),
@@ -54,7 +54,7 @@ export async function estimateDeliveries(
   return [...newest.filter(isExact), ...[...counted, ...estimates].filter((row) => !isExact(row))]
 }
 
-/** Assumes that the rate of a minute's newest receipts has held since its oldest one. */
+/** Extrapolates the rate of a minute's newest receipts back to that minute's oldest receipt. */
 function extrapolate(rows: readonly SqlRow[], sampleSize: number): readonly Omit<MinuteOfDeliveries, 'minute'>[] {
   const sample = rows.filter((row) => !boolean(row, 'is_oldest'))
   const spanOf = (some: readonly SqlRow[], column: string): number => {
@@ -62,9 +62,9 @@ function extrapolate(rows: readonly SqlRow[], sampleSize: number): readonly Omit
     return values.length === 0 ? Infinity : Math.max(1, Math.max(...values) - Math.min(...values))
   }
   const isWhole = sample.reduce((total, row) => total + integer(row, 'receipts'), 0) <= sampleSize
-  // The sample has one receipt more than its size, because its span begins with a receipt and ends with one.
+  // The sample contains one extra receipt because measuring N intervals takes N + 1 timestamps.
   const factor = isWhole ? 1 : ((spanOf(rows, 'ms') / spanOf(sample, 'ms')) * sampleSize) / (sampleSize + 1)
-  // The rate within a burst does not hold between bursts. A destination cannot have got more events than were numbered.
+  // Extrapolating from a burst overestimates, so cap the result at the range of sequence numbers.
   const most = spanOf(rows, 'seq') + 1
   return sample.map((row) => {
     const delivered = integer(row, 'delivered')
@@ -72,7 +72,7 @@ function extrapolate(rows: readonly SqlRow[], sampleSize: number): readonly Omit
   })
 }
 
-/** Reads the newest receipts and the oldest one of each minute. Only constant bounds let MySQL start in the middle of an index. */
+/** Reads each minute's newest receipts and its oldest receipt. MySQL needs constant bounds to seek into the index. */
 function samplesSql(outbox: string, { secondsAgo, milliseconds }: SqlDialect, countedSeconds: number, size: number): string {
   const ends = minutes
     .filter((minute) => 60 * (minute + 1) > countedSeconds)
@@ -100,7 +100,7 @@ function samplesSql(outbox: string, { secondsAgo, milliseconds }: SqlDialect, co
     ORDER BY r.minute, r.is_oldest, r.destination`
 }
 
-/** Counts the newest deliveries of each destination by minute. Minute 60 stands for all before the last hour. */
+/** Counts each destination's newest deliveries per minute. Minute 60 covers everything older than an hour. */
 function newestSql(outbox: string, { secondsAgo, minutesSince, receiptsWithOutcome }: SqlDialect, size: number): string {
   const { index, condition, columns } = receiptsWithOutcome('delivered', 'd.name')
   return `SELECT d.name, r.minute, COUNT(*) AS events

@@ -10,9 +10,9 @@ import { countInPages, type PagingOptions } from '../paging/keyset-pages.js'
 export interface QueueHealth {
   /** If this is false, new events are not queued. */
   readonly triggerOn: boolean
-  /** Number of queue rows whose event was deleted by hand. */
+  /** Number of queue rows that refer to a manually deleted event. */
   readonly orphans: number
-  /** The age of the oldest open transaction. Vacuum cannot remove rows that died after it began. */
+  /** The age of the oldest open transaction. Vacuum can't reclaim rows deleted after it started. */
   readonly oldestTransactionSeconds: number
   /** Estimated number of dead rows in `queue`. */
   readonly deadRows: number
@@ -23,7 +23,7 @@ export interface DatabaseLogin {
   readonly user: string
   /** A MySQL account is a user together with a host. */
   readonly host?: string
-  /** The outbox roles whose privileges the user has. */
+  /** The outbox roles that the user inherits privileges from. */
   readonly roles: readonly string[]
   /** Whether the user has an operator's privileges on this outbox, through a role or as its owner. */
   readonly mayOperate: boolean
@@ -36,7 +36,7 @@ export interface RepairPage {
   readonly lost: number
 }
 
-/** Earlier schemas have only `doctor`, which a later MySQL outbox may lack. */
+/** Older schemas only have the `doctor` routine, which may not exist in newer MySQL outboxes. */
 const FIRST_SCHEMA_WITH_TABLE_HEALTH = 22
 
 export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<QueueHealth> {
@@ -85,7 +85,7 @@ export async function repairPage(
   return { nextAfter: textOrNull(row, 'next_after'), lost: integer(row, 'lost') }
 }
 
-/** Reads the database's clock, so that ages do not depend on the operator's. */
+/** Reads the database clock so that ages don't depend on the operator's local clock. */
 export async function databaseNowMs(executor: SqlExecutor, options?: SqlCallOptions): Promise<number> {
   const { reports } = await engineOf(executor, options)
   return integer(single((await executor.execute(reports.now(), options)).rows), 'now_ms')

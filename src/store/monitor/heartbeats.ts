@@ -5,18 +5,18 @@ import type { SqlDialect } from '../shared/dialect.js'
 import { readAllRows } from '../paging/large-results.js'
 import { integer, integerOrNull, text, textOrNull, single } from '../shared/row.js'
 
-/** Summarises the last week's passes of the relay or of cleanup. */
+/** Summarizes the relay or cleanup runs from the past week. */
 export interface Heartbeats {
-  /** The start times of the first and the last pass are null if there was none. */
+  /** The start times of the first and last runs, or null if there haven't been any. */
   readonly firstBeganMs: number | null
   readonly lastBeganMs: number | null
-  /** The start of the newest pass that has had the time to end, if neither it nor a later one has. */
+  /** The start time of the newest run that should have finished by now. Null if that run or a later one did finish. */
   readonly lastUnfinishedMs: number | null
-  /** The mean interval between recent passes. It is null until there are two. */
+  /** The average interval between recent runs, or null if there are fewer than two. */
   readonly everySeconds: number | null
-  /** The length of the longest recent pass. It is null if none of them has ended. */
+  /** The duration of the longest recent run, or null if none finished. */
   readonly longestMs: number | null
-  /** Describes the last pass that ended normally. */
+  /** The last run that finished normally. */
   readonly ended: {
     readonly beganMs: number
     readonly atMs: number
@@ -25,7 +25,7 @@ export interface Heartbeats {
   } | null
 }
 
-/** This is twice the default length of a relay pass. */
+/** Twice the default duration of a relay run. */
 const PASS_ENDS_WITHIN_SECONDS = 150
 
 const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach, secondsAgo }: SqlDialect): string => `SELECT
@@ -110,7 +110,7 @@ export async function hasLiveLease(executor: SqlExecutor, schema: string): Promi
   return (await executor.execute({ sql, repeatable: true })).rows.length > 0
 }
 
-/** What the last relay pass that sent requests to a destination has measured, and when that pass ended. */
+/** The load measured by the last relay run that sent requests to a destination, and when that run finished. */
 export interface MeasuredLoad {
   readonly destination: string
   readonly atMs: number
@@ -118,10 +118,10 @@ export interface MeasuredLoad {
 }
 
 const MAX_RECENT_PASSES = 20
-/** A relay whose last pass ended this long before that of another may have stopped. */
+/** Ignore runs that finished this long before the latest run because their relay may have stopped. */
 const RECENT_MS = 150_000
 
-/** Looks at several passes, because the last one may be that of an idle relay, or of one with other destinations. */
+/** Checks multiple runs because the latest may be from a relay that was idle or serves other destinations. */
 export async function readLoads(
   executor: SqlExecutor,
   schema: string,
@@ -148,7 +148,7 @@ export async function readLoads(
 }
 
 export interface SlotUse {
-  /** The number of running helpers. One that crashed counts until its invocation would have timed out. */
+  /** The number of running helper relays. A crashed helper is counted until its invocation would have timed out. */
   readonly helpers: number
   /** The number of relays that were restarted in the last five minutes. */
   readonly restarts: number

@@ -5,7 +5,7 @@ import { engineOf } from '../engine.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { oldestQueued } from '../shared/search.js'
 
-/** The properties of an event by which a destination is likely to treat it differently. */
+/** Event properties that are likely to affect whether a destination accepts the event. */
 export interface EventTraits {
   readonly eventType: string
   readonly eventVersion: number
@@ -16,7 +16,7 @@ export interface EventTraits {
 
 export interface RejectedSample extends EventTraits {
   readonly dueMs: number
-  /** This is null if an operator has retried the event since its last attempt. */
+  /** Null if an operator retried the event after its last attempt. */
   readonly triedMs: number | null
 }
 
@@ -25,7 +25,7 @@ export interface AcceptedSample extends EventTraits {
 }
 
 const SAMPLE_SIZE = 200
-/** Events are tried in the order of their age, so the rejected ones are among the oldest. */
+/** Relays try the oldest events first, so we only need to search the front of the queue for rejected events. */
 const MAX_QUEUE_ROWS = 2000
 const TRAITS = 'e.event_type, e.event_version, e.aggregate_type, e.aggregate_id, e.ordering_key'
 
@@ -54,7 +54,7 @@ export async function sampleRejected(
   }))
 }
 
-/** Returns the last events that a destination accepted in a period. */
+/** Returns the most recent events that a destination accepted in a time range. */
 export async function sampleAccepted(
   executor: SqlExecutor,
   schema: string,
@@ -78,7 +78,7 @@ export async function sampleAccepted(
   return rows.map((row) => ({ ...traitsOf(row), acceptedMs: integer(row, 'accepted_ms') }))
 }
 
-/** The limit keeps this one lookup by primary key for each sampled row, whatever the statistics say. */
+/** LIMIT forces one primary key lookup per sampled row, regardless of table statistics. */
 function joinEvent(outbox: string): string {
   return `CROSS JOIN LATERAL (
       SELECT ${TRAITS}

@@ -11,8 +11,8 @@ const SHARE_OF_TIME = 0.25
 const lockAndGuard = '(SELECT TRUE AS is_lock UNION ALL SELECT FALSE) pair'
 
 /**
- * Gives the idempotency keys of existing events their rows in `writer_locks`. The trigger `prepare_event` recognises a repeated key
- * by that row. A key without one is still rejected, but by the unique index, which leaves a gap lock that blocks other writers.
+ * Adds `writer_locks` rows for existing idempotency keys, which the `prepare_event` trigger uses to detect duplicates. Without a
+ * row, the unique index still rejects the duplicate, but it leaves a gap lock that blocks other writers.
  */
 export async function backfillIdempotencyLocks(context: MigrationContext, catalogue: Catalogue): Promise<void> {
   const { database, deadline } = context
@@ -35,7 +35,7 @@ export async function backfillIdempotencyLocks(context: MigrationContext, catalo
     FROM JSON_TABLE(:keys, '$[*]' COLUMNS (lock_key VARCHAR(255) CHARACTER SET utf8mb4 PATH '$')) missing
     STRAIGHT_JOIN ${lockAndGuard}`
 
-  // Once writers lock these rows too, a statement that holds one and waits for another could deadlock with a writer.
+  // Once writers also lock these rows, insert one key at a time. Holding one row while waiting for another could deadlock.
   const batchSize = [...catalogue.keys()].some((key) => key.startsWith('trigger prepare_event')) ? 1 : PAGE_ROWS
   const stopAtMs = deadline.remainingMs() * (1 - SHARE_OF_TIME)
   const hasTime = (): boolean => deadline.remainingMs() > stopAtMs
@@ -54,8 +54,8 @@ export async function backfillIdempotencyLocks(context: MigrationContext, catalo
 }
 
 /**
- * The same backfill for a printed upgrade, which cannot page through a table. READ COMMITTED reads the events without locking
- * them. It inserts only missing rows, so it can meet a writer only if that one is repeating such a key.
+ * The same backfill for upgrade scripts, which can't page through a table. READ COMMITTED avoids locking the events. Only missing
+ * rows are inserted, so the script can only conflict with a writer that's reusing one of those keys.
  */
 export const backfillScript: readonly string[] = [
   'COMMIT',

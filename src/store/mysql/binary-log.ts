@@ -10,7 +10,7 @@ import { routine } from './sql-name.js'
 
 const MISSING_GLOBAL_PRIVILEGE = 1227
 
-/** The global values are those of the services' next sessions. The session's own show what `init_connect` does. */
+/** Global values apply to the services' future sessions. Session values reveal any overrides from `init_connect`. */
 const VARIABLES_SQL = `SELECT
     VERSION() AS version,
     IF(@@log_bin, 'ON', 'OFF') AS log_bin,
@@ -21,7 +21,7 @@ const VARIABLES_SQL = `SELECT
     CONVERT(@@sync_binlog, CHAR) AS sync_binlog
   LIMIT 1`
 
-/** These are the conditions of functions/debezium/logs_full_rows.sql, under which nothing is handed over. */
+/** Mirrors functions/debezium/logs_full_rows.sql. Events are only handed over if all of these settings match. */
 const requiredValues: Readonly<Record<string, string>> = {
   log_bin: 'ON',
   sql_log_bin: 'ON',
@@ -37,7 +37,7 @@ const recommendedValues: readonly { readonly setting: string; readonly value: st
 export async function inspectLog(context: MigrationContext): Promise<LogSettings> {
   const { database, schema } = context
   const variables = await readVariables(database, context)
-  // Under these, every release keeps the events queued. Development servers often run that way, so it is no reason to refuse.
+  // Only warn about these settings. They're common on development servers, and every release keeps the events queued.
   const wrong = findWrongVariables(variables).map((problem) => `${problem}. Until then its events wait`)
   if (text(variables, 'log_bin') === 'OFF') return { problems: [], warnings: wrong }
 
@@ -76,7 +76,7 @@ function findWrongVariables(variables: SqlRow): readonly string[] {
     )
 }
 
-/** If there is a list of databases to log, MySQL does not consult the list of those to ignore. */
+/** MySQL ignores binlog-ignore-db when binlog-do-db is set. */
 function findFilters(status: SqlRow, schema: string): readonly string[] {
   const [logged, ignored] = [text(status, 'Binlog_Do_DB'), text(status, 'Binlog_Ignore_DB')]
   if (logged !== '') {

@@ -8,8 +8,8 @@ import { withUnicodeParameters } from './routine-text.js'
 import { routine } from './sql-name.js'
 
 /**
- * MySQL cannot replace a routine or a trigger in one statement, and a caller would fail or an event be missed in between.
- * So an existing routine is never touched, and a changed trigger is created under a new name before the old one is dropped.
+ * MySQL can't replace a routine or trigger atomically, and calls would fail or events be missed during the gap. We therefore
+ * never modify existing routines, and we create a changed trigger under a new name before dropping the old one.
  */
 export const describe: MigrationEngine['describe'] = (file) =>
   file.statements.map((statement) => {
@@ -40,9 +40,9 @@ const columnDetail = `CONCAT(
     IF(c.is_nullable = 'NO', ' NOT NULL', ''),
     IF(c.column_default IS NOT NULL OR c.extra <> '', ' DEFAULT', ''))`
 
-/** mysqldump creates each view as a placeholder first, and a restore that stops early leaves it so. */
+/** mysqldump first creates each view as a placeholder, which an interrupted restore leaves behind. */
 const isPlaceholder = "v.view_definition LIKE 'select 1 AS %'"
-/** The view `trigger_upgrade` stays like this if a migration is cut while it replaces or restores the trigger. */
+/** The `trigger_upgrade` view is left in this state if a migration is interrupted while replacing or restoring the trigger. */
 const isUnfinished = "LOWER(v.view_definition) LIKE 'select true as %'"
 
 const catalogueSql = (names: string): string => `
@@ -96,10 +96,10 @@ export const readCatalogue: MigrationEngine['readCatalogue'] = async (executor, 
 /** The function is missing, the user may not run it, or its definer is gone. */
 const unavailable: readonly unknown[] = [1305, 1370, 1449]
 
-/** The call of a missing function is retried until its deadline. */
+/** Calls to a missing function are retried until the deadline, so keep it short. */
 const LIST_TIMEOUT_MS = 10_000
 
-/** information_schema shows an operator neither triggers nor the routines that a role may run. */
+/** Uses a routine because information_schema hides triggers and role-granted routines from operators. */
 export const readHiddenObjects: NonNullable<MigrationEngine['readHiddenObjects']> = async (
   { database, schema, clock },
   catalogue,

@@ -10,13 +10,13 @@ export interface ColumnChecksOffer {
   readonly sql: string
 }
 
-/** The time for which the ALTER may wait for open transactions. New writers queue behind it meanwhile. */
+/** How long the ALTER can wait for open transactions. New writers are blocked while it waits. */
 const LOCK_TIMEOUT_SECONDS = 2
 
 /**
- * Returns the statement that makes `events` reject overlong values under any `sql_mode`. A non-strict session truncates a value
- * to its column before a trigger or a constraint sees it. In a column that is one character wider than the limit, the truncated
- * value still violates its CHECK constraint. The statement is repeatable. It copies the table, and blocks writers meanwhile.
+ * Returns a statement that makes `events` reject oversized values in any `sql_mode`. Non-strict sessions truncate values before
+ * triggers or constraints see them. Making each column one character wider than the limit ensures that a truncated value still
+ * violates its CHECK constraint. The statement is idempotent, but it blocks writers while copying the table.
  */
 export function columnChecksStatement(schema: string): string {
   const nullable = ['aggregate_type', 'aggregate_id', 'ordering_key', 'destination', 'idempotency_key']

@@ -6,10 +6,10 @@ import type { MigrationEngine } from '../schema/port.js'
 import { boolean, text, textOrNull } from '../shared/row.js'
 import { quotedSchema, runIf } from './sql-name.js'
 
-/** A role's name has 32 characters, of which `outbox_operator.` takes 16. */
+/** Role names are limited to 32 characters, and the `outbox_operator.` prefix uses 16. */
 const MAX_SCOPE_CHARACTERS = 16
 
-/** What the names of an outbox's own roles end with: the schema, or a hash if that is too long. */
+/** The suffix for an outbox's own roles: the schema name, or its hash if the name is too long. */
 export const roleScope = (schema: string): string =>
   schema.length <= MAX_SCOPE_CHARACTERS
     ? schema
@@ -87,8 +87,8 @@ function byPrivilege(schema: string, grants: readonly Grant[]): readonly (readon
 }
 
 /**
- * The tables that list a user's roles, the most complete first. A migration replaces a user's default roles, so those name only
- * the outbox that migrated last. But they are all that a migrating user other than the master must be able to read.
+ * The tables that list a user's roles, most complete first. Each migration replaces the default roles, so `default_roles` only
+ * reflects the last outbox to migrate. It's the fallback because non-master migrating users aren't required to read `role_edges`.
  */
 const membershipTables = [
   { table: 'role_edges', user: 'to_user', role: 'from_user' },
@@ -123,7 +123,9 @@ export const readMemberships: MigrationEngine['readMemberships'] = async ({ data
   return []
 }
 
-/** information_schema lists a table only for users with a privilege on it. On `audit` these are operators and the master. */
+/**
+ * information_schema only lists tables that the user has privileges on, and only operators and the master user can see `audit`.
+ */
 export const login: MigrationEngine['login'] = (schema) => ({
   sql: `SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS name,
       SUBSTRING_INDEX(CURRENT_USER(), '@', -1) AS host,

@@ -26,7 +26,7 @@ function selectStatement(record: InboxRecord, columns: string): SqlStatement {
   return selectRecord(tableOf(record), record, columns)
 }
 
-/** After a deadlock, another instance may have inserted the same record. */
+/** Matches on the call ID because another instance may have inserted the same record after a deadlock. */
 function selectOwn(record: InboxRecord, columns: string): SqlStatement {
   const { sql, parameters } = selectStatement(record, columns)
   return { sql: `${sql} AND call_id = :call_id`, parameters: { ...parameters, call_id: record.callId }, repeatable: true }
@@ -45,7 +45,7 @@ async function insert(run: Run, record: InboxRecord): Promise<InsertResult> {
   // FOR SHARE also sees a row that was committed after this transaction's snapshot. It locks a gap only at a page boundary.
   const { sql, parameters } = selectStatement(record, 'call_id = :call_id AS recorded, CONNECTION_ID() AS session')
   const rows = await run({ sql: `${sql} FOR SHARE`, parameters: { ...parameters, call_id: record.callId }, repeatable: true })
-  // IGNORE also hides truncation and violated constraints. Neither must count as "handled before".
+  // IGNORE also suppresses truncation and constraint errors, which must not be mistaken for an already processed event.
   if (rows.length === 0) {
     throw new SchemaError(
       `${tableOf(record)} did not store the event's key unchanged: ` +
@@ -56,8 +56,8 @@ async function insert(run: Run, record: InboxRecord): Promise<InsertResult> {
 }
 
 /**
- * An INSERT takes its lock timeout from the session, which outlives the transaction, but a SELECT can have a limit of its own.
- * If there is no record, this locks a gap. Two transactions that went on to insert into that gap would deadlock.
+ * Waits using a SELECT, which supports a per-statement timeout. An INSERT uses the session's lock timeout, which outlives the
+ * transaction. If the record doesn't exist, this takes a gap lock, so two transactions that went on to insert it would deadlock.
  */
 async function awaitRecord(run: Run, record: InboxRecord, maxWaitMs = 0): Promise<void> {
   const statement = selectStatement(record, `/*+ MAX_EXECUTION_TIME(${maxWaitMs}) */ 1 AS handled`)
@@ -65,8 +65,9 @@ async function awaitRecord(run: Run, record: InboxRecord, maxWaitMs = 0): Promis
 }
 
 /**
- * A pooler hands a session to other clients, and only the permission PROCESS shows whose transaction it has. So the session must
- * still be in a statement that began before it was asked to end. The KILL expires, because Lambda may freeze us before it is sent.
+ * A connection pooler can reassign the session, and identifying its transaction requires the PROCESS privilege. We therefore only
+ * kill it if its current statement started before we asked it to stop. The KILL expires in case Lambda freezes us before it's
+ * sent.
  */
 async function endOtherSession(run: Run, { id, askedAtMs }: BusySession): Promise<void> {
   const sql = `
@@ -96,15 +97,15 @@ async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
 }
 
 /**
- * Finds the rows without locks, then deletes them by primary key. Under REPEATABLE READ, a DELETE by age would also lock the
- * gaps into which consumers insert. The keys travel as hexadecimal text, which no connection character set can change.
+ * Finds the rows without locking, then deletes them by primary key. Under REPEATABLE READ, deleting by age would take gap locks
+ * that block consumers' inserts. Keys are hex-encoded so that the connection's character set can't alter them.
  */
 async function prune(run: Run, scope: InboxScope, { olderThanDays, limit, skipsLocked }: PruneBatch): Promise<number> {
   const table = tableOf(scope)
   const parameters = scopeColumns(scope)
   const isExpired = `${matchesAll(parameters)} AND handled_at < UTC_TIMESTAMP(3) - INTERVAL ${olderThanDays} DAY`
   const key = [...Object.keys(parameters), 'event_id', 'replay_id'].join(', ')
-  // A locking clause does not reach into a derived table.
+  // Locking clauses don't apply to derived tables, so join back to the table.
   const lockByKey = `STRAIGHT_JOIN ${table} AS stored_row FORCE INDEX (PRIMARY) USING (${key})`
   const selectExpired = `
     SELECT HEX(event_id) AS event, HEX(replay_id) AS replay

@@ -1,7 +1,7 @@
-// MySQL cannot create a table together with its triggers, and an event that is written in between would never be queued. So
-// `events` is created with one more column, whose default raises an error. The migration drops it when the outbox is ready.
+// MySQL can't create a table and its triggers atomically, and an event written in between would never be queued. To prevent that,
+// `events` starts with an extra column that has a failing default. The migration drops the column when the outbox is ready.
 //
-// A CHECK constraint would be simpler, but INSERT IGNORE turns its error into a warning and drops the event.
+// A CHECK constraint would be simpler, but INSERT IGNORE would turn the error into a warning and drop the event.
 
 import type { SqlExecutor } from '../../core/ports/index.js'
 import type { MigrationContext } from '../schema/port.js'
@@ -10,21 +10,23 @@ import { quotedSchema } from './sql-name.js'
 
 const COLUMN = 'being_installed'
 
-/** Earlier releases cannot install their routines on a later schema, so they must refuse a new outbox. Never raise this. */
+/**
+ * Releases before this one can't install their routines on a newer schema, so they must reject new outboxes. Never raise this.
+ */
 const MIN_RELAY_VERSION = '0.6.0'
 
-/** The function refuses this text, and repeats it in its error. */
+/** UUID_TO_BIN rejects this string and includes it in the error message. */
 const FAILING_DEFAULT = "UUID_TO_BIN('the outbox is being installed, so try again when its migration has ended')"
 
 export const createsEvents = ({ kind, name, sql }: SchemaStatement): boolean =>
   kind === 'table' && name === 'events' && sql.startsWith('CREATE ')
 
-/** Makes the statement that creates `events` create a table that refuses every row. */
+/** Modifies the CREATE TABLE statement for `events` so that the table rejects all inserts. */
 export function withGate(createEvents: string): string {
   return createEvents.replace('(', `(\n  ${COLUMN} BINARY(16) DEFAULT (${FAILING_DEFAULT}),`)
 }
 
-/** Returns a SQL condition that is true if `events` refuses rows although its trigger exists. */
+/** Returns a SQL condition that's true if `events` still rejects inserts and its trigger now exists. */
 export const mayOpenGate = (schema: string): string => `EXISTS (
     SELECT 1
     FROM information_schema.columns
@@ -38,7 +40,7 @@ export const mayOpenGate = (schema: string): string => `EXISTS (
 /** Returns the statements that make `events` accept rows. They rebuild the table, which is empty. */
 export function openGate(schema: string): readonly string[] {
   return [
-    // Only a first installation has this version here. The table is also created again if it was dropped.
+    // Only a new installation is at version 1 here. This also runs when an existing outbox's `events` table is recreated.
     `UPDATE ${quotedSchema(schema)}.meta
       SET refuses_other_databases = TRUE, min_relay_version = '${MIN_RELAY_VERSION}'
       WHERE one = TRUE AND schema_version = 1`,
@@ -46,7 +48,7 @@ export function openGate(schema: string): readonly string[] {
   ]
 }
 
-/** Returns the statements of `openGate`, or none if `events` accepts rows already. */
+/** Returns the `openGate` statements, or an empty list if `events` already accepts rows or has no trigger yet. */
 export async function planOpenGate(executor: SqlExecutor, context: MigrationContext): Promise<readonly string[]> {
   const sql = `SELECT 1 AS is_closed FROM DUAL WHERE ${mayOpenGate(context.schema)}`
   return (await executor.execute({ sql, repeatable: true }, context)).rows.length === 0 ? [] : openGate(context.schema)

@@ -20,12 +20,12 @@ import { checkUser, makeUsers } from './users.js'
 const COLLATION = 'utf8mb4_0900_bin'
 const LOCK_WAIT_TIMEOUT = 1205
 const MAX_INDEX_ATTEMPTS = 5
-/** The transaction that holds the lock is idle while the files run, and the Data API ends it after three idle minutes. */
+/** The locking transaction is idle while the files run, and the Data API rolls it back after three idle minutes. */
 const FILES_PER_LOCK = 50
 
 /**
- * MySQL commits each statement that changes a schema. So a file is recorded when all of it is done, and an interrupted one is
- * resumed from the catalogue. Meanwhile a second transaction keeps the file's record locked, where another migrator waits.
+ * MySQL implicitly commits every DDL statement, so we only record a file once it's fully applied and use the catalog to resume
+ * interrupted files. A second transaction locks the file's row in `migrations` to block other migrators.
  */
 export const migration: MigrationEngine = {
   hasTransactionalDdl: false,
@@ -56,7 +56,7 @@ export const migration: MigrationEngine = {
   script,
 
   bootstrap(schema, catalogue) {
-    // Tables and the variables of routines take their collation from the schema, which somebody else may have created.
+    // Tables and routine variables inherit the schema's collation, and we may not have created the schema.
     const setCollation = `ALTER DATABASE ${quotedSchema(schema)} CHARACTER SET utf8mb4 COLLATE ${COLLATION}`
     const createRecord = `CREATE TABLE IF NOT EXISTS ${quotedSchema(schema)}.migrations (
   name       VARCHAR(255) NOT NULL PRIMARY KEY,
@@ -100,7 +100,7 @@ export const migration: MigrationEngine = {
   },
 }
 
-/** Applies files under one lock and in one session, so each costs only its own statements. All are planned before any runs. */
+/** Applies files using one lock and one session to avoid per-file overhead. All files are planned before any of them runs. */
 function applyTogether(context: MigrationContext, files: readonly SchemaFile[], plan: PlanFile): Promise<readonly string[]> {
   const { database, schema, deadline } = context
   const name = nameOfFiles(files)
@@ -146,10 +146,10 @@ async function defineInNewSession(context: MigrationContext, name: string, state
   }
 }
 
-/** A table, column or index exists already, or a column is gone: another migrator, or a statement whose reply was lost, was first. */
+/** Errors meaning that the change was already made, either by another migrator or by a statement with a lost response. */
 const alreadyDone: readonly unknown[] = [1050, 1060, 1061, 1091]
 const needsTrustedCreators: readonly unknown[] = [1418, 1419]
-/** The user lacks a privilege on the schema, or a global one. */
+/** Errors for a missing schema-level or global privilege. */
 const accessDenied: readonly unknown[] = [1044, 1227]
 
 async function define(
@@ -161,15 +161,15 @@ async function define(
   try {
     for (const sql of [openSession, ...statements, resetSession]) {
       const statement = { sql: inSchema(sql, context.schema), repeatable: false, longRunning: true, resetBy: resetSession }
-      // An index may take longer than the Data API's 45 seconds. Later attempts wait for its build, until one finds it done.
+      // Index builds can exceed the Data API's 45-second timeout. Let them continue so that a later attempt finds them complete.
       await session.execute({ ...statement, continueAfterTimeout: /^ALTER TABLE \S+ ADD (UNIQUE )?KEY /.test(sql) }, context)
     }
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
-    // The retry reads the catalogue again and skips what exists.
+    // The retry rereads the catalog and skips existing objects.
     if (alreadyDone.includes(error.errorNumber)) throw new SqlError('rolled-back', error.message, error)
     if (accessDenied.includes(error.errorNumber)) {
-      // The connection's advice, which is to migrate first, does not apply here.
+      // Remove the generic advice to run the migration first, which doesn't apply here.
       const reason = error.message.replace(/; if it belongs to the outbox.*/, '')
       throw new SchemaError(
         `${name}: could not be applied to schema "${context.schema}": ${reason}; migrate as an administrator, or grant this user ` +

@@ -1,5 +1,5 @@
-// On MySQL a schema belongs to the whole server, and an administrator can write to a replica. So a connection can reach an outbox
-// that is not its own, such as production's from a URL for staging.
+// MySQL schemas are server-wide, and administrators can write to replicas. A connection can therefore reach the wrong outbox. For
+// example, a staging URL can reach the production outbox.
 
 import { SchemaError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
@@ -7,7 +7,7 @@ import type { Placement } from '../shared/engine-port.js'
 import { boolean, single, textOrNull } from '../shared/row.js'
 import { quotedSchema, routine } from './sql-name.js'
 
-/** This is null if the connection names no database, the outbox's own or one of the server's, none of which is a service's. */
+/** The connection's service database. Null if no database is selected, or if it's the outbox schema or a system database. */
 const SERVICE_DATABASE = `IF(
     LOWER(DATABASE()) IN (:schema, 'mysql', 'sys', 'information_schema', 'performance_schema'),
     NULL,
@@ -40,7 +40,7 @@ export const placement: Placement = {
     return [problem]
   },
 
-  // The primary of a pair that replicates in both directions looks the same, so this cannot be a refusal.
+  // Only warn because the primary in a bidirectional replication pair looks the same.
   async checkReplica(executor, schema, options) {
     const sql = `SELECT NOT @@read_only AND ${routine(schema, 'is_replica')}() AS is_writable_replica LIMIT 1`
     if (!boolean(single((await executor.execute({ sql, repeatable: true }, options)).rows), 'is_writable_replica')) return []
@@ -57,7 +57,7 @@ interface Databases {
   readonly refusesOthers: boolean
 }
 
-/** It selects every column, because the `meta` of an older schema lacks these. */
+/** Uses `meta.*` because these columns don't exist in older schemas. */
 async function readDatabases(executor: SqlExecutor, schema: string, options: SqlCallOptions | undefined): Promise<Databases> {
   const sql = `SELECT meta.*, ${SERVICE_DATABASE} AS current_database FROM ${quotedSchema(schema)}.meta meta`
   const [found] = (await executor.execute({ sql, parameters: { schema }, repeatable: true }, options)).rows

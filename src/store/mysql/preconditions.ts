@@ -1,4 +1,4 @@
-// MySQL commits each statement that changes a schema. So whatever would stop a migration halfway is checked before it begins.
+// MySQL can't roll back DDL, so we check up front for anything that would stop a migration partway through.
 
 import { SchemaError } from '../../core/model/errors.js'
 import type { MigrationContext } from '../schema/port.js'
@@ -11,7 +11,7 @@ export const UNTRUSTED_CREATORS = 'log_bin_trust_function_creators is 0 while th
 export const HOW_TO_TRUST_CREATORS =
   "set it in the cluster's parameter group, where it takes effect at once, or with SET PERSIST on a server of your own"
 
-/** An administrator could write there, which would stop replication. */
+/** Administrators can write to a read-only replica, which would break replication. */
 const READ_ONLY = 'read_only is ON, as on a replica, and must be OFF: connect to the writer'
 
 /** Returns a SQL expression for the reason why these statements cannot run, which is NULL if they can. */
@@ -27,7 +27,7 @@ export async function requirePreconditions(context: MigrationContext, missing: r
   if (obstacle !== null)
     throw new SchemaError(obstacle === UNTRUSTED_CREATORS ? `${obstacle}: ${HOW_TO_TRUST_CREATORS}` : obstacle)
 
-  // An upgrade or a repair needs only some privileges, and leaves a working outbox if it stops.
+  // Only check privileges when installing. Upgrades and repairs need fewer of them and leave a working outbox if they fail.
   if (missing.some(createsEvents) && (await cannotInstall(context))) {
     const advice = await privileges.forMigration(context, 'outbox')
     throw new SchemaError(`this user lacks privileges to install the outbox in schema "${context.schema}"; ${advice}`)

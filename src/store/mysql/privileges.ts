@@ -4,7 +4,7 @@ import { single, text } from '../shared/row.js'
 import { roleScope } from './grants.js'
 import { quotedSchema } from './sql-name.js'
 
-/** The user who migrates needs these on the schema. The outbox's routines and triggers later run with them. */
+/** The schema privileges that the migrating user needs. The outbox's routines and triggers later run as that user. */
 const schemaPrivileges = {
   inbox: ['SELECT', 'CREATE', 'ALTER'],
   outbox: [
@@ -14,19 +14,19 @@ const schemaPrivileges = {
 }
 
 interface Account {
-  /** The account as a statement names it. */
+  /** The account name, quoted for use in SQL. */
   readonly name: string
   readonly hasGlobally: (privilege: string) => boolean
   readonly hasOnSchema: (privilege: string) => boolean
-  /** This also counts the grants on patterns that match the schema, which may or may not apply. */
+  /** Also considers wildcard grants that match the schema, which may or may not apply. */
   readonly mayHaveOnSchema: (privilege: string) => boolean
 }
 
 const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``
 
 /**
- * Unlike `information_schema`, `SHOW GRANTS` includes the privileges of the active roles. Grants on a pattern of schemas do not
- * count, because MySQL stops applying them to a schema once it has the grant that we advise.
+ * Uses `SHOW GRANTS` because, unlike `information_schema`, it includes privileges from active roles. Wildcard grants are tracked
+ * separately because MySQL stops applying them once the user has the schema-specific grant that we recommend.
  */
 async function readAccount(context: PrivilegeContext): Promise<Account> {
   const read = async (sql: string) => (await context.database.execute({ sql, repeatable: true }, context)).rows
@@ -53,17 +53,17 @@ async function readAccount(context: PrivilegeContext): Promise<Account> {
   }
 }
 
-/** In a grant, the name of a schema is a pattern of LIKE. */
+/** Schema names in grants are LIKE patterns. */
 function matches(pattern: string, schema: string): boolean {
   const wildcards: Readonly<Record<string, string>> = { '%': '.*', _: '.' }
   const source = pattern.replaceAll(/\\?[^]/g, (part) => wildcards[part] ?? part.slice(-1).replace(/\W/, '\\$&'))
   return new RegExp(`^${source}$`, 'i').test(schema)
 }
 
-/** Tells whether a first installation is certain to fail for lack of a privilege. */
+/** Returns whether a new installation is certain to fail because of a missing privilege. */
 export async function cannotInstall(context: PrivilegeContext): Promise<boolean> {
   const { hasGlobally, mayHaveOnSchema } = await readAccount(context)
-  // An installation can do without INDEX, and by default MySQL gives the other two to whoever creates a routine.
+  // Installing doesn't require INDEX, and by default MySQL grants the other two to a routine's creator.
   const dispensable = ['INDEX', 'EXECUTE', 'ALTER ROUTINE']
   const needed = [...schemaPrivileges.outbox.filter((privilege) => !dispensable.includes(privilege)), 'GRANT OPTION']
   return !needed.every(mayHaveOnSchema) || !['CREATE ROLE', 'CREATE USER'].some(hasGlobally)
@@ -97,7 +97,7 @@ export const privileges: PrivilegeAdvisor = {
     const held = (await context.database.execute({ sql, repeatable: true }, context)).rows.map((row) => text(row, 'name'))
     const own = (role: string): string => ownRole(role, roleScope(context.schema))
     const lacking = sharedRoles.filter((role) => !held.includes(own(role)))
-    // A user who has every shared role and is refused all the same has met an outbox that switched them off.
+    // If access is denied even though the user has every shared role, the outbox must have disabled the shared roles.
     const withoutShared = lacking.filter((role) => !held.includes(role))
     const missing = (withoutShared.length > 0 ? withoutShared : lacking).map((role) => quoted(own(role)))
     if (missing.length === 0) return undefined

@@ -3,10 +3,10 @@ import type { Engine } from '../shared/engine-port.js'
 import { onWriter, withSettingsCheck } from './settings.js'
 import { quotedSchema, routine, type RoutineName } from './sql-name.js'
 
-/** Without it, a text column of JSON_TABLE takes its character set from the session. */
+/** JSON_TABLE text columns would otherwise use the session's character set. */
 const UTF8 = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
 
-/** These fields of a claimed event are read from `events`. The routine `claim` returns all that come before them, in their order. */
+/** The claim fields that are read from `events`. The `claim` routine returns all preceding fields, in order. */
 const eventFields: Readonly<Record<string, string>> = {
   event_type: 'event.event_type',
   event_version: 'event.event_version',
@@ -62,8 +62,8 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
-  // Settings are not checked here, because refusing to settle would publish the events again. On a read-only
-  // server, settling is of no use, because the next writer would never see it.
+  // Skip the settings check because failing to settle would publish the events again. Still require a writable server, since the
+  // next writer instance would never see a settlement made on a read-only one.
   settle: (schema, reports) => ({
     sql: `SELECT lost.destination, lost.id, lost.kind
       FROM JSON_TABLE(${onWriter(schema, `${routine(schema, 'settle')}(:reports)`)}, '$[*]' COLUMNS (

@@ -26,6 +26,6 @@ export const requiredState: MigrationEngine['requiredState'] = async (context) =
   ]
 }
 
-/** Checks survive `MODIFY COLUMN`, and naming them again would fail. */
+/** Omits CHECK constraints because `MODIFY COLUMN` preserves them and redeclaring them would fail. */
 export const restoreColumn: MigrationEngine['restoreColumn'] = (column) =>
   `MODIFY COLUMN ${column.name} ${columnSql({ ...column, checks: [] })}`

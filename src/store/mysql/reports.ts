@@ -6,7 +6,7 @@ import { dialect } from './dialect.js'
 
 const { milliseconds } = dialect
 
-/** Selects the first queued event of the ordering key of `s`, if that is an earlier one. The forced index needs no sort. */
+/** Selects the first queued event with the same key as `s`, if it's an earlier event. Forcing the index avoids a sort. */
 const blockedBy = (outbox: string): string => `(
   SELECT (
     SELECT IF(b.seq < q.seq, b.event_id, NULL)
@@ -22,11 +22,11 @@ const blockedBy = (outbox: string): string => `(
 ) AS blocked_by`
 
 /**
- * Selects the status of each event that the query `found` returns as `id` and `destination`. A null destination stands for all.
- * This repeats the view `status`, because MySQL would materialise all of that view for a join.
+ * Selects the status for each `id` and `destination` returned by the `found` query. A null destination means all destinations.
+ * This duplicates the `status` view because MySQL would materialize the whole view for a join.
  *
- * STRAIGHT_JOIN starts from the events found. COUNT(*) = 0 stays a lookup, whereas NOT EXISTS could read a whole table. With
- * the statistics of an empty queue, MySQL would scan the queue for each event unless its index is forced.
+ * STRAIGHT_JOIN starts from the events found. COUNT(*) = 0 always uses a lookup, whereas NOT EXISTS could scan a whole table.
+ * FORCE INDEX prevents a queue scan per event if statistics were collected while the queue was empty.
  */
 const statusesOf = (outbox: string, found: string, moreColumns = ''): string => `SELECT
     e.id,

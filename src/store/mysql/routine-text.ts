@@ -1,5 +1,5 @@
-// MySQL cannot replace a routine in one statement, and code of an earlier release may call it at any time. So the sources in
-// `functions/` use plain names, and each routine is installed under a name that changes whenever its statements do.
+// MySQL can't replace a routine atomically, and an earlier release may call it at any time. The sources in `functions/` therefore
+// use plain names, but each routine is installed under a versioned name that changes whenever its code does.
 
 /** Maps the plain name of each routine to its installed name. */
 export type RoutineNames = Readonly<Record<string, string>>
@@ -10,13 +10,13 @@ const token = /--[^\n]*|'(?:[^'\\]|\\[^])*'|`[^`]*`|\w+|\s+|[^]/g
 const tokensOf = (sql: string): readonly string[] => sql.match(token) ?? []
 const isCode = (text: string): boolean => text.trim() !== '' && !text.startsWith('--')
 
-/** Returns the tokens that decide what a statement does, which leaves out comments and white space. */
+/** Returns a statement's tokens, excluding comments and whitespace. */
 export const codeOf = (sql: string): readonly string[] => tokensOf(sql).filter(isCode)
 
 /** Splits a file at the lines that hold only `//`. Each part keeps its comments. */
 export const partsOf = (sql: string): readonly string[] => sql.split(/^\/\/$/m)
 
-/** Splits a file into statements. Comments are left out, because the Data API may misread a quote in one. */
+/** Splits a file into statements. Strips comments because the Data API can misinterpret quotes inside them. */
 export function splitStatements(sql: string): readonly string[] {
   const withoutComments = (part: string): string =>
     tokensOf(part)
@@ -28,8 +28,8 @@ export function splitStatements(sql: string): readonly string[] {
 }
 
 /**
- * Replaces the names of the routines that a text creates, grants or calls. Columns, comments and strings stay as they are, except
- * for a string that begins with `CALL`, which is the text of a prepared statement.
+ * Renames the routines that the SQL creates, grants or calls. Columns, comments and strings are unchanged, except for strings
+ * that start with `CALL`, which are prepared statements.
  */
 export function renameRoutines(sql: string, rename: (name: string) => string | undefined): string {
   const tokens = tokensOf(sql)
@@ -52,7 +52,9 @@ export const isRoutineKeyword = (word: string | undefined): boolean => word === 
 
 const UNICODE = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
 
-/** Without a character set of its own, a parameter or result takes that of the session's database, which is the service's. */
+/**
+ * Adds an explicit character set to parameters and return types, which would otherwise inherit it from the service's database.
+ */
 export function withUnicodeParameters(createRoutine: string): string {
   const tokens = tokensOfHeader(createRoutine)
   const body = createRoutine.slice(tokens.join('').length)

@@ -7,9 +7,9 @@ import { createsEvents, mayOpenGate, openGate } from './installation-gate.js'
 import { obstacleSql } from './preconditions.js'
 import { executePrepared, quotedSchema, runIf } from './sql-name.js'
 
-/** The settings of a session that changes the schema. Routines and triggers keep the SQL mode that they were created with. */
+/** Session settings for schema changes. Routines and triggers retain the SQL mode they were created with. */
 const sessionSettings: Readonly<Record<string, string>> = {
-  // Everybody who needs the table queues behind a waiting metadata lock, so the migration gives up early and tries again.
+  // A waiting metadata lock blocks all other access to the table, so time out quickly and retry.
   lock_wait_timeout: '2',
   sql_mode:
     "'ONLY_FULL_GROUP_BY,STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION'",
@@ -23,7 +23,7 @@ export const resetSession = `SET SESSION ${Object.keys(sessionSettings)
   .map((name) => `${name} = DEFAULT`)
   .join(', ')}`
 
-/** The files say "outbox" for the schema. */
+/** Substitutes the actual schema name for "outbox", which the SQL files use as a placeholder. */
 export const inSchema = (sql: string, schema: string): string =>
   sql.replaceAll(/\boutbox\./g, `${quotedSchema(schema)}.`).replaceAll("'outbox'", `'${schema}'`)
 
@@ -41,13 +41,14 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose, releas
     terminated('SET NAMES utf8mb4'),
     ...failWith(obstacleSql(allStatements)).map(terminated),
     terminated(openSession),
-    // Even with IF NOT EXISTS, this asks for an exclusive lock on the schema, behind which all writers would queue.
+    // Even with IF NOT EXISTS, this requests an exclusive schema lock that would block all writers.
     ...(purpose === 'install' ? [terminated(`CREATE DATABASE IF NOT EXISTS ${quotedSchema(schema)}`)] : []),
     ...steps.flatMap(({ name, statements, record }, index) => {
-      // The first pass records nearly all keys before writers lock them, and the second those written in between.
+      // Backfill twice. The first run covers most keys before writers start locking them, and the second covers keys written
+      // since.
       const backfill = purpose === 'upgrade' && statements.some(createsPrepareEvent) ? backfillScript : []
       const all = [
-        // The last step has the grants and the schema version, and every trigger exists by then.
+        // Open the gate in the last step, which applies the grants and schema version. All triggers exist by then.
         ...(index === steps.length - 1 ? gate : []),
         ...backfill,
         ...statements.flatMap((statement) => [
@@ -68,12 +69,12 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose, releas
 
 const createsPrepareEvent = ({ kind, name }: SchemaStatement): boolean => kind === 'trigger' && name.startsWith('prepare_event')
 
-/** Outside a routine, MySQL has no `SIGNAL` either. Selecting an unknown column fails with its name, which is the message. */
+/** Raises an error unless `message` is NULL. A script can't SIGNAL conditionally, so select an unknown column with that name. */
 function failWith(message: string): readonly string[] {
   return [`SET @outbox_sql = COALESCE(CONCAT('SELECT \`', ${message}, '\`'), 'DO 0')`, ...executePrepared]
 }
 
-/** A script cannot look up the installed triggers, because `DROP TRIGGER` cannot be prepared. */
+/** Drops all previously released trigger names. A script can't look them up because `DROP TRIGGER` can't be prepared. */
 function dropReplacedTriggers({ name, replaces }: SchemaStatement, releasedTriggers: readonly string[]): readonly string[] {
   return releasedTriggers.filter((trigger) => trigger !== name && replaces?.test(trigger) === true).map(dropTrigger)
 }

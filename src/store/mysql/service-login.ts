@@ -13,8 +13,8 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
     throw new SchemaError(`the role "${login.role}" is the master user: give the service its own role`)
 
   await setPassword(context, name, login)
-  // A role is a locked account, and the Data API probably cannot run CREATE ROLE, which MySQL cannot prepare.
-  // A password policy applies to locked accounts too, and it has just accepted this password.
+  // Create the role as a locked account. MySQL can't prepare CREATE ROLE, so the Data API probably can't run it. Password
+  // policies also apply to locked accounts, so reuse the password that was just accepted.
   await createAccount(context, role, `${identifiedBy(login)} PASSWORD EXPIRE ACCOUNT LOCK`)
   await run(context, `GRANT ${role} TO ${name}`, 'ROLE_ADMIN')
   await run(context, `SET DEFAULT ROLE ${role} TO ${name}`, 'CREATE USER')
@@ -25,7 +25,7 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
   return []
 }
 
-/** A view, routine, trigger or event runs as the user who created it, and fails without that user. So such a login is locked. */
+/** Locks the user instead of dropping it if it's the definer of a view, routine, trigger or event, which would stop working. */
 export async function dropServiceLogin(
   context: MigrationContext,
   { name }: Pick<ServiceLogin, 'name'>,

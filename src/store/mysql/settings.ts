@@ -5,10 +5,10 @@ import type { SettingsDiagnosis } from '../shared/engine-port.js'
 import { single, text, textOrNull } from '../shared/row.js'
 import { routine } from './sql-name.js'
 
-/** The oldest version that the tests run on. Aurora MySQL has the Data API from 3.07, which is 8.0.36. */
+/** The oldest tested version. Aurora MySQL supports the Data API starting with 3.07 (MySQL 8.0.36). */
 const MIN_VERSION = '8.0.31'
 
-/** The default of MySQL's row limits. */
+/** The default value for MySQL's row limit settings. */
 const UNLIMITED = '18446744073709551615'
 
 interface Requirement {
@@ -17,7 +17,7 @@ interface Requirement {
   readonly violatedIf: string
   /** Completes the message if the value is a problem only in some circumstances. */
   readonly circumstance?: string
-  /** Says what can go wrong, if the requirement is only a recommendation. */
+  /** What can go wrong. Only set for recommendations. */
   readonly risk?: string
   readonly allowed: string
 }
@@ -37,13 +37,13 @@ const sessionRequirements: readonly Requirement[] = [
     circumstance: ' while the binary log is on',
     allowed: 'ROW',
   },
-  // A claim would never commit. A client that turns autocommit off for its own session also commits by itself.
+  // Claims would never commit. Disabling autocommit only for the session is fine because those clients commit explicitly.
   { setting: 'autocommit', violatedIf: '@@autocommit = 0 AND @@GLOBAL.autocommit = 0', allowed: '1' },
   // A commit would leave a transaction open in a pooled connection, or close the connection.
   { setting: 'completion_type', violatedIf: `@@completion_type <> 'NO_CHAIN'`, allowed: 'NO_CHAIN' },
-  // It rejects the statements of cleanup and of a deployment.
+  // Safe update mode rejects statements used by cleanup and deployments.
   { setting: 'sql_safe_updates', violatedIf: '@@sql_safe_updates', allowed: '0' },
-  // It would silently drop rows from a claim, which has up to 1,000.
+  // A lower limit would silently truncate claims, which return up to 1,000 rows.
   { setting: 'sql_select_limit', violatedIf: '@@sql_select_limit < 1000', allowed: UNLIMITED },
   {
     // Characters of a payload would be replaced by question marks. NULL and binary mean that nothing is converted.
@@ -83,15 +83,15 @@ function violationSql({ setting, violatedIf, circumstance = '', risk, allowed }:
 }
 
 /**
- * Wraps the call of a SQL function so that it fails with the setting and its cure in a session where it would not be safe. The
- * check is part of the statement, because each statement may run in another session.
+ * Wraps a SQL function call so that it fails in an unsafe session, reporting the setting and the fix. The check is part of the
+ * statement because each statement can run in a different session.
  */
 export function withSettingsCheck(schema: string, call: string): string {
   const violation = `COALESCE(${sessionRequirements.map(violationSql).join(', ')})`
   return onWriter(schema, `IF(${routine(schema, 'refuse')}(${violation}), NULL, ${call})`)
 }
 
-/** Wraps the call of a SQL function so that it fails on a read-only server, even for an administrator. */
+/** Wraps a SQL function call so that it fails on a read-only server, even for an administrator. */
 export function onWriter(schema: string, call: string): string {
   return `IF(${routine(schema, 'require_writer')}(), ${call}, NULL)`
 }
@@ -103,12 +103,12 @@ async function readViolations({ database, deadline }: MigrationContext, requirem
   return requirements.flatMap(({ setting }) => textOrNull(single(rows), setting) ?? [])
 }
 
-/** Reports the settings that stop the outbox, and those that are only risky. */
+/** Reports unsupported settings as errors and risky settings as warnings. */
 export async function diagnoseSettings(context: MigrationContext): Promise<SettingsDiagnosis> {
   return { errors: await readViolations(context, sessionRequirements), warnings: await readViolations(context, recommendations) }
 }
 
-/** Throws `SchemaError` if the server is too old or has a setting under which the outbox cannot work. */
+/** Throws `SchemaError` if the server is too old or has an unsupported setting. */
 export async function requireSettings(context: MigrationContext): Promise<void> {
   const { database, deadline } = context
   const { rows } = await database.execute({ sql: 'SELECT VERSION() AS version LIMIT 1', repeatable: true }, { deadline })

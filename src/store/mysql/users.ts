@@ -8,14 +8,14 @@ import { integer, single, text } from '../shared/row.js'
 
 const ER_NOT_VALID_PASSWORD = 1819
 const ER_CANNOT_USER_REFERENCED_AS_DEFINER = 4006
-/** Every migration sets the same password again, which a server's limits on reuse would refuse. */
+/** Every migration sets the same password again, so override the server's password reuse policy. */
 const ALLOW_REUSE = 'PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY'
 
 /**
- * Makes the functions' database users, or gives those that are there their password. Each has its rights by its role.
+ * Creates the functions' database users, or resets their passwords if they exist. Each user gets its privileges from its role.
  *
- * Throws `SchemaError`: the database's own user lacks a right, or a name is no good. It is a `PasswordRefusedError` if the server's
- * policy refuses a password.
+ * Throws `SchemaError` if the migrating user is missing a privilege or a name is invalid, or `PasswordRefusedError` if a password
+ * violates the server's policy.
  */
 export const makeUsers: Engine['migration']['makeUsers'] = async (context, users) => {
   for (const user of users) {
@@ -28,14 +28,14 @@ export const makeUsers: Engine['migration']['makeUsers'] = async (context, users
   }
 }
 
-/** The Data API logs in to the service's database, which takes some right there. Without SELECT this one shows nothing. */
+/** The Data API connects to the service's database, which requires some privilege on it. SHOW VIEW is harmless without SELECT. */
 export async function admitToDatabase(context: MigrationContext, name: string): Promise<void> {
   const sql = `SELECT REPLACE(DATABASE(), '\`', '\`\`') AS name`
   const { rows } = await context.database.execute({ sql, repeatable: true }, { deadline: context.deadline })
   await run(context, `GRANT SHOW VIEW ON \`${text(single(rows), 'name')}\`.* TO ${name}`, 'SHOW VIEW, GRANT OPTION')
 }
 
-/** Returns the clause that sets a password. The statements on users take no parameters. */
+/** Returns the clause that sets a password. It's inlined because account management statements don't support parameters. */
 export function identifiedBy({ password }: Pick<DatabaseUser, 'password'>): string {
   return `IDENTIFIED BY '${password.replaceAll(/[\\']/g, '\\$&')}' ${ALLOW_REUSE}`
 }
@@ -46,7 +46,7 @@ export async function createAccount(context: MigrationContext, name: string, opt
     await run(context, `CREATE USER IF NOT EXISTS ${name} ${options}`, 'CREATE USER')
   } catch (error) {
     if (!(error instanceof SqlError) || error.errorNumber !== ER_CANNOT_USER_REFERENCED_AS_DEFINER) throw error
-    // MySQL refuses the name of a view's or a routine's definer even if that account exists, which this empty change proves.
+    // MySQL raises this error for a view or routine definer even if the account exists. Use a no-op ALTER to check that it does.
     await run(context, `ALTER USER ${name}`, 'CREATE USER').catch(() => Promise.reject(error))
   }
 }
@@ -67,7 +67,7 @@ export async function setPassword(context: MigrationContext, name: string, user:
   }
 }
 
-/** Throws `SchemaError` unless the user is there and has its role when it logs in. */
+/** Throws `SchemaError` unless the user exists and its role is active by default. */
 export const checkUser: Engine['migration']['checkUser'] = async ({ database, deadline }, user) => {
   const sql = `SELECT COUNT(*) AS ready FROM mysql.default_roles d WHERE d.user = :name AND d.default_role_user = :role`
   const parameters = { name: user.name, role: databaseRoles[user.role] }
@@ -76,7 +76,7 @@ export const checkUser: Engine['migration']['checkUser'] = async ({ database, de
     throw new SchemaError(`database user "${user.name}" cannot work as ${parameters.role}: it is missing or lacks privileges`)
 }
 
-/** Each statement may be repeated. `right`: what it asks for. */
+/** Runs an idempotent statement. `right` is the privilege to suggest if access is denied. */
 export async function run({ database, deadline }: MigrationContext, sql: string, right: string): Promise<void> {
   try {
     await database.execute({ sql, repeatable: true }, { deadline })

@@ -1,5 +1,5 @@
-// Keyset pagination for searches that no index narrows. A page is a range of a table's primary key with a bounded number of rows.
-// A search runs one statement for each page, so that none outlasts the Data API's timeout however large the table is.
+// Keyset pagination for searches that can't use an index. Each page is a primary key range with a bounded number of rows. Running
+// one statement per page avoids the Data API timeout regardless of table size.
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { inPage, type KeysetOrder, type KeysetPage } from '../shared/dialect.js'
@@ -13,7 +13,7 @@ export interface PagingOptions extends SqlCallOptions {
 }
 
 export const QUEUE_PAGE_ROWS = 1_000_000
-/** One statement reads the events of an ordering key or an aggregate only up to this number. */
+/** Maximum number of events for one ordering key or aggregate to read without paging. */
 const MAX_NAMED_EVENTS = 250_000
 
 /** Yields the pages of a table in the order of its key. If the table fits into one page, it yields a single `undefined`. */
@@ -51,7 +51,7 @@ export async function* queuePages(
   yield* tablePages(executor, { table: `${quoted(schema)}.queue`, order: dialect.queueOrder, rows: QUEUE_PAGE_ROWS }, options)
 }
 
-/** Tells whether a search needs no paging, because it lists ids, or names an ordering key or an aggregate with few events. */
+/** Returns whether a search can skip paging because it specifies IDs, or an ordering key or aggregate with few events. */
 export async function namesFewEvents(
   executor: SqlExecutor,
   schema: string,
@@ -60,7 +60,7 @@ export async function namesFewEvents(
 ): Promise<boolean> {
   if (ids !== undefined) return true
   const { quoted } = await engineOf(executor, options)
-  // If both are given, the planner may follow the index of either.
+  // If both are specified, check both because the planner could use either index.
   for (const [column, value] of Object.entries({ aggregate_id: aggregateId, ordering_key: orderingKey })) {
     if (value === undefined) continue
     const sql = `SELECT 1 AS found
@@ -73,7 +73,7 @@ export async function namesFewEvents(
   return (aggregateId ?? orderingKey) !== undefined
 }
 
-/** Counts the queue's rows `q` by destination, with one statement for each page. */
+/** Counts matching queue rows `q` by destination, using one statement per page. */
 export async function countInPages(
   executor: SqlExecutor,
   schema: string,

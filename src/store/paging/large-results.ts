@@ -4,14 +4,14 @@ import type { SqlCallOptions, SqlExecutor, SqlRow, SqlStatement } from '../../co
 import { textOrNull } from '../shared/row.js'
 
 const FIRST_PAGE_ROWS = 1000
-/** At up to 4 bytes a character, this fits into a row. */
+/** At up to 4 bytes per character, this fits the row size limit. */
 const CHARACTERS_PER_CALL = 12_000
 
 /**
- * Reads the rows of a sorted SELECT: in one call if they fit, and otherwise in pages, which shrink until they do.
+ * Reads all rows of a sorted SELECT. If the response is too large, falls back to paging and shrinks the pages until they fit.
  *
- * Each page has a snapshot of its own, so this suits reports, and not the choice of events to change. The columns `key` tell the
- * rows apart, so that one which moves to the next page is not returned twice.
+ * Each page uses a different snapshot, so use this for reports but not for selecting events to modify. The `key` columns are used
+ * to deduplicate rows that shift between pages.
  */
 export async function readAllRows(
   executor: SqlExecutor,
@@ -43,7 +43,7 @@ export async function readAllRows(
 
 const isOversize = (error: unknown): boolean => error instanceof SqlError && error.kind === 'oversize'
 
-/** Reads a text of any size from the row of `table` that has this `id`. Returns null if it is null, or if the row is gone. */
+/** Reads a text value of any size from the row with this `id`. Returns null if it's NULL or the row no longer exists. */
 export async function readLongText(
   executor: SqlExecutor,
   { table, id, text }: { readonly table: string; readonly id: number; readonly text: string },

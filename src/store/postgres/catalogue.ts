@@ -7,14 +7,14 @@ import { quotedSchema } from './sql-name.js'
 export const describe: MigrationEngine['describe'] = (file) =>
   file.statements.flatMap((statement): readonly SchemaStatement[] => {
     const { kind, name, sql } = statement
-    // This form is for a transaction. `indexStatements` has the concurrent one.
+    // CONCURRENTLY isn't allowed in a transaction. See `indexStatements` for the concurrent form.
     if (kind === 'index')
       return [{ ...statement, sql: sql.replace(' CONCURRENTLY', ''), isConcurrent: sql.includes(' CONCURRENTLY') }]
-    // Default privileges must not open a new table to everybody.
+    // Prevent default privileges from making a new table public.
     if ((statement.columns !== undefined && kind === 'table') || kind === 'view') {
       return name.startsWith('inbox') ? [statement] : [statement, { kind, name, sql: `REVOKE ALL ON ${name} FROM PUBLIC` }]
     }
-    // Tools that disable triggers for a while enable them again without ALWAYS.
+    // Tools that temporarily disable triggers re-enable them without ALWAYS.
     if (statement.enablesAlwaysOn !== undefined) return [{ ...statement, fingerprint: `always or never ${name}` }]
     // A function file may replace a function that a migration created.
     if (kind !== 'routine' || file.version !== null) return [statement]

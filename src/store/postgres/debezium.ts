@@ -35,11 +35,11 @@ export const debezium: DebeziumStatements = {
 
   monitorLog: findLogProblems,
 
-  // Slots belong to the whole cluster, so the name has a hash of the database and the schema.
-  // A table that is dropped and created again has left its publication. The connector's publication has the name of the slot,
-  // unless the user chose another. In that case, any publication that lists the feed may be the connector's.
-  // From version 15 on, a publication can leave out rows or columns. Earlier versions lack those two fields of the view.
-  // Aurora refuses pg_current_wal_lsn() unless wal_level is logical.
+  // Slots are cluster-wide, so the name includes a hash of the database and schema.
+  // Recreating a table removes it from its publication, so check that the feed is still published. The connector's publication is
+  // named after the slot by default. If there's no such publication, accept any publication that includes the feed.
+  // Since PostgreSQL 15, publications can filter rows and columns. Those two view columns don't exist in earlier versions.
+  // Aurora rejects pg_current_wal_lsn() unless wal_level is logical.
   replicationSlot: (schema) => ({
     sql: `SELECT
         expected.name,
@@ -71,7 +71,7 @@ export const debezium: DebeziumStatements = {
   }),
 }
 
-/** These are the conditions of functions/debezium/logs_feed.sql, under which nothing is handed over. */
+/** Mirrors functions/debezium/logs_feed.sql. Events are only handed over if none of these problems exist. */
 async function findLogProblems(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]> {
   const sql = `SELECT
       current_setting('wal_level') AS wal_level,

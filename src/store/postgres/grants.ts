@@ -4,7 +4,7 @@ import { boolean, single, text, textOrNull } from '../shared/row.js'
 import { requireSchema } from '../shared/schema-name.js'
 import { quotedIdentifier } from './sql-name.js'
 
-/** A name has 63 bytes, of which `outbox_operator.` takes 16. */
+/** Role names are limited to 63 bytes, and the `outbox_operator.` prefix uses 16. */
 const MAX_SCOPE_BYTES = 47
 
 /** Returns SQL for the suffix of an outbox's own role names: `<database>.<schema>`, or a hash if that is too long. */
@@ -74,14 +74,14 @@ export const readPermissions: MigrationEngine['readPermissions'] = async ({ data
   return { scope: text(roles, 'scope'), hasOwnRoles: boolean(roles, 'has_own'), absentRoles, absentOwnRoles, held: new Set(held) }
 }
 
-/** The statements decide in the database, because a printed script knows neither the database's name nor `meta.shared_roles`. */
+/** The logic runs in SQL because a printed script doesn't know the database name or `meta.shared_roles` in advance. */
 export const grantStatements: MigrationEngine['grantStatements'] = (schema, { grants, routines }) => {
   const rows = grants.map(
     ({ role, privilege, kind, object, column }) =>
       `('${role}', '${privilege}${column === undefined ? '' : ` (${column})`}', '${kind}', '${object}')`,
   )
   return [
-    // The user who migrates creates the roles, not the owner of the outbox.
+    // Create the roles as the migrating user instead of the outbox owner.
     'SET LOCAL role TO DEFAULT',
     createRoles(schema),
     `DO $$
@@ -121,7 +121,7 @@ END $$`,
   ]
 }
 
-/** A user who may not create roles gets an outbox with the shared ones if they exist, and otherwise one for its owner alone. */
+/** If the user can't create roles, the outbox uses any existing shared roles. Without them, only its owner has access. */
 function createRoles(schema: string): string {
   return `DO $$
 DECLARE
@@ -152,7 +152,7 @@ BEGIN
 END $$`
 }
 
-/** A copy of a database keeps the privileges of the original's roles, so a role's name must fit the database too. */
+/** A copied database retains the grants to the original's roles, so the role name must also match the database. */
 export const readMemberships: MigrationEngine['readMemberships'] = async ({ database, schema, deadline }, user, alternate) => {
   const sql = `SELECT held.scope,
       CASE

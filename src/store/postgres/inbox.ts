@@ -26,7 +26,7 @@ const CAN_MARK_CALL = `EXISTS (
     AND has_function_privilege(p.oid, 'EXECUTE')
 )`
 
-/** A pooler hands a session to other clients, so its id includes that of the transaction. It is null until that has written. */
+/** Includes the transaction ID because a pooler can reassign the session. Null until the transaction's first write. */
 const sessionId = (pid: string, xid: string): string => `CAST(${pid} AS text) || '/' || CAST(${xid} AS text)`
 
 export const inboxStore: InboxStore = {
@@ -48,8 +48,8 @@ function selectStatement(record: InboxRecord, columns: string): SqlStatement {
 }
 
 /**
- * Calls `set_config` through a function if the inbox has it, because RDS Proxy pins a session whose statement names it. The
- * question comes first, since a call of a missing function would abort the consumer's transaction.
+ * Calls `set_config` through a wrapper function if it's installed because RDS Proxy pins sessions that call it directly. We check
+ * for the wrapper first, since calling a missing function would abort the consumer's transaction.
  */
 async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<InsertResult> {
   const { schema, callId } = record
@@ -62,13 +62,13 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
     WHEN EXISTS (SELECT FROM inserted) THEN ${markCall}
     ELSE current_setting(${LATEST_CALL}, true)
   END`
-  // Until the function exists each insert looks for it, so that a running consumer notices the migration.
+  // Keep checking for the function on every insert until it exists so that running consumers pick up the migration.
   const markable = asFlag(hasFunction ? 'true' : CAN_MARK_CALL)
   const session = sessionId('pg_backend_pid()', 'CAST(pg_current_xact_id_if_assigned() AS xid)')
   const answer = `${asFlag(isOwnRecord)} AS recorded, ${markable} AS markable, ${session} AS session`
   const sql = maxWaitMs === undefined ? insertSql(record, answer) : briefInsertSql(record, answer, maxWaitMs)
   const parameters = { ...columns, call_id: callId, ...(!hasFunction && { schema }) }
-  // After a failure the next insert asks again, in case the database was restored to a state before its migration.
+  // After a failure, check again on the next insert in case the database was restored to a point before the migration.
   const rows = await run({ sql, parameters, repeatable: true }).catch((error: unknown) => {
     capabilities.canMarkCall = undefined
     throw error
@@ -87,7 +87,7 @@ function insertSql(record: InboxRecord, answer: string): string {
     SELECT ${answer}`
 }
 
-/** Sets the lock timeout, inserts and restores the timeout. Each step reads the one before it, which fixes their order. */
+/** Sets the lock timeout, inserts and restores the timeout. Each step selects from the previous one to enforce the order. */
 function briefInsertSql(record: InboxRecord, answer: string, maxWaitMs: number): string {
   const names = Object.keys(insertColumns(record))
   return `
@@ -108,8 +108,8 @@ function briefInsertSql(record: InboxRecord, answer: string, maxWaitMs: number):
 }
 
 /**
- * The rollback leaves an earlier failed state, and discards savepoints, by which a handler could leave ours. Prisma lets a
- * statement of the handler come between two of these, and drops those after an error, so the list also begins with its end.
+ * The rollback clears any earlier failure and discards savepoints, which a handler could use to recover from our error. Prisma
+ * can interleave a handler's statements with these and skips the rest after an error, so the failing statement also comes first.
  */
 function endStatements(how: SessionEnd): readonly string[] {
   const end =
@@ -119,7 +119,7 @@ function endStatements(how: SessionEnd): readonly string[] {
   return [end, 'ROLLBACK AND CHAIN', end]
 }
 
-/** Only the user who logged in may signal its sessions, so this leaves a role that the session has assumed. */
+/** Resets any assumed role because only the authenticated user is allowed to signal its sessions. */
 async function endOtherSession(run: Run, { id, how }: BusySession): Promise<void> {
   const sql = `
     SELECT ${how === 'terminate' ? 'pg_terminate_backend' : 'pg_cancel_backend'}(pid) AS ended
@@ -134,8 +134,9 @@ async function canMarkCall(run: Run, schema: string): Promise<boolean> {
 }
 
 /**
- * Reads the table only if the setting cannot answer. Under SERIALIZABLE a read takes a predicate lock on a whole index page,
- * which makes consumers of unrelated events fail. A statement that merely names the table fails under a role that an effect has set.
+ * Checks the setting first and only reads the table as a fallback. Under SERIALIZABLE, a read takes a predicate lock on a whole
+ * index page, causing failures for consumers of unrelated events. Just referencing the table can also fail if the handler
+ * switched roles.
  */
 async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> {
   const sql = `SELECT ${asFlag(`current_setting(${LATEST_CALL}, true) = :call_id`)} AS recorded`
@@ -159,8 +160,8 @@ async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
 }
 
 /**
- * Says that whoever last locked a row has ended. `SKIP LOCKED` would need the UPDATE permission, and a lock timeout makes RDS Proxy
- * pin the session.
+ * True if the last transaction to lock a row has finished. `SKIP LOCKED` would require the UPDATE privilege, and setting a lock
+ * timeout makes RDS Proxy pin the session.
  */
 const IS_UNLOCKED = 'age(xmax) > age(CAST(pg_snapshot_xmin(pg_current_snapshot()) AS xid))'
 

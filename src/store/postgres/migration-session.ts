@@ -1,15 +1,15 @@
 import type { SqlStatement } from '../../core/ports/index.js'
 import { quotedSchema } from './sql-name.js'
 
-/** The settings of a transaction that changes the schema, whatever the defaults of the server, database and user are. */
+/** Transaction settings for schema changes. They override any server, database and user defaults. */
 export const migrationSettings = (schema: string): Readonly<Record<string, string>> => ({
   search_path: `${quotedSchema(schema)}, pg_temp`,
-  // Everybody who needs the table queues behind a waiting lock, so the migration gives up early and tries again.
+  // A waiting lock blocks all other access to the table, so time out quickly and retry.
   lock_timeout: '2s',
   statement_timeout: '0',
-  // The Data API keeps the transaction of a killed migrator, with its locks, for three minutes.
+  // If the migrator is killed, the Data API would otherwise hold its transaction and locks for three minutes.
   idle_in_transaction_session_timeout: '5s',
-  // Functions may call each other, whatever the order in which they are created.
+  // Allow functions to reference each other regardless of creation order.
   check_function_bodies: 'off',
   standard_conforming_strings: 'on',
 })

@@ -13,7 +13,7 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
-  // The routes come last, so that the locks of all destinations are held only for a moment.
+  // Store the routes last to minimize how long all destinations are locked.
   configureInPages: (schema, destinations, routes, pages) => [
     ...pages.map(({ after = null, through = null }) => ({
       sql: `SELECT 1 AS woken FROM ${quotedSchema(schema)}.wake_unrouted(CAST(:after AS uuid), CAST(:through AS uuid))`,
@@ -27,7 +27,7 @@ export const operations: Engine['operations'] = {
     },
   ],
 
-  // Autovacuum has no user.
+  // The usename condition excludes autovacuum.
   openTransactions: () => ({
     sql: `SELECT held.virtualtransaction AS id
       FROM pg_stat_activity activity

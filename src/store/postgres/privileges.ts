@@ -17,7 +17,7 @@ const migratorSql = `SELECT
   LEFT JOIN pg_namespace n ON n.nspname = :schema
   LEFT JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = :table`
 
-/** Has a row for each role. Its name is that of the outbox's own role if there is one, and null if neither exists. */
+/** Selects one row per role. `name` is the outbox's own role, falling back to the shared role, or null if neither exists. */
 const rolesSql = (schema: string): string => `SELECT
     quote_ident(current_user) AS me,
     wanted.name AS wanted,

@@ -15,7 +15,7 @@ export const removal: Removal = {
   },
 
   async planRemoval(context) {
-    // Only existing roles are named, because even DROP ROLE IF EXISTS fails for a user who may not create roles.
+    // Only drop existing roles because even DROP ROLE IF EXISTS fails without CREATEROLE.
     const sql = `SELECT CAST(r.rolname AS text) AS name
       FROM (SELECT ${roleScope(context.schema)} AS scope) outbox
       JOIN pg_roles r ON r.rolname IN (${sharedRoleNames.map((role) => `'${ownRole(role, '')}' || outbox.scope`).join(', ')})`

@@ -3,22 +3,22 @@ import type { MigrationContext, MigrationEngine, RequiredState } from '../schema
 import { distinct } from './dialect.js'
 import { quotedSchema } from './sql-name.js'
 
-/** An interrupted concurrent build leaves an invalid index, which no query uses. It is the only thing that is dropped. */
+/** Only drops an existing index if an interrupted concurrent build left it invalid, in which case queries don't use it. */
 export const indexStatements: MigrationEngine['indexStatements'] = (schema, { table, name, isUnique, definition }, catalogue) => [
   ...(catalogue.has(`invalid index ${name}`) ? [`DROP INDEX CONCURRENTLY IF EXISTS ${quotedSchema(schema)}.${name}`] : []),
   `CREATE ${isUnique ? 'UNIQUE ' : ''}INDEX CONCURRENTLY IF NOT EXISTS ${name} ON ${quotedSchema(schema)}.${table} ${definition}`,
 ]
 
-/** A build goes on in the database after the Data API's 45 seconds, and is then watched until it ends. */
+/** If a build exceeds the Data API's 45-second timeout, it continues in the database and we poll until it finishes. */
 export const buildIndex: MigrationEngine['buildIndex'] = async (context, statements) => {
   // A second concurrent build would deadlock with the first.
   await waitForBuilds(context)
   for (const sql of statements) await runConcurrently(context, sql)
 }
 
-/** This much of the deadline is left for the rest of the migration. */
+/** Time reserved for the rest of the migration. */
 const RESERVE_MS = 30_000
-/** After a lock timeout, a deadlock or a cancellation, the statement has ended, and both of ours can safely be sent again. */
+/** Lock timeout, deadlock and cancellation. The statement is no longer running, so the DROP or CREATE is safe to retry. */
 const INTERRUPTED = ['55P03', '40P01', '57014']
 
 async function runConcurrently(context: MigrationContext, sql: string): Promise<void> {
@@ -46,12 +46,12 @@ async function waitForBuilds({ database, schema, clock, deadline }: MigrationCon
   }
 }
 
-/** The highest `seq` of all receipts is looked for among this many of the newest, which an index finds. */
+/** `receipts.seq` isn't indexed, so only search this many of the newest receipts for its maximum. */
 const RECENT_RECEIPTS = 10_000
 
 export const requiredState: MigrationEngine['requiredState'] = async ({ schema }, readHighestSeq) => {
   const outbox = quotedSchema(schema)
-  // Logical replication copies rows but not sequences. New events would then overtake older ones of their key.
+  // Logical replication copies rows but not sequences, so new events would be delivered before older events with the same key.
   const sequence = (name: string, highestUsed: string): RequiredState => {
     const isBehind = `(SELECT last_value + CAST(is_called AS integer) FROM ${outbox}.${name}) <= used.highest`
     const used = `(SELECT ${highestUsed} AS highest OFFSET 0) used`
@@ -75,13 +75,13 @@ export const requiredState: MigrationEngine['requiredState'] = async ({ schema }
     ),
     sequence('audit_id_seq', `(SELECT max(id) FROM ${outbox}.audit)`),
     sequence('refused_rows_id_seq', `(SELECT max(id) FROM ${outbox}.refused_rows)`),
-    // The primary key finds the highest position of each source.
+    // Take the maximum per source so that the query can use the primary key.
     sequence(
       'held_rows_position_seq',
       `(SELECT max((SELECT max(h.position) FROM ${outbox}.held_rows h WHERE h.source = s.source))
         FROM (${distinct('source', `${outbox}.held_rows`, 'true')}) s)`,
     ),
-    // A restore without privileges loses this one, and lastval() would then fail after an INSERT into an adopted table.
+    // Restoring a dump without privileges loses this grant, which makes lastval() fail after an INSERT into an adopted table.
     {
       name: 'the privilege to read sequence kept_lastval',
       isMissing: `EXISTS (SELECT 1 FROM ${outbox}.adoptions WHERE state <> 'undone')

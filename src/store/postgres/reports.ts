@@ -5,7 +5,7 @@ import { dialect } from './dialect.js'
 
 const { milliseconds } = dialect
 
-/** Selects the columns of an `EventStatus` from a row `s` of the view `status`. */
+/** Selects the `EventStatus` columns from row `s` of the `status` view. */
 const statusColumns = `
   CAST(s.id AS text) AS id,
   s.event_type,
@@ -23,7 +23,7 @@ const statusColumns = `
   s.last_error_code,
   s.last_error`
 
-/** Selects the first queued event of the ordering key of `s`, if that is an earlier one. */
+/** Selects the first queued event with the same key as `s`, if it's an earlier event. */
 const blockedBy = (outbox: string): string => `(
   SELECT (
     SELECT CAST(b.event_id AS text)

@@ -4,7 +4,7 @@ import { becomeOwner, migrationSettings } from './migration-session.js'
 import { indexStatements } from './repairs.js'
 import { quotedSchema } from './sql-name.js'
 
-/** Writes each file's row in `migrations`. It changes no row of a file that is recorded already, and locks the row either way. */
+/** Upserts each file's row in `migrations`. Rows for already recorded files are locked but not modified. */
 export const recordFiles = (schema: string, files: readonly SchemaFile[]): string =>
   `INSERT INTO ${quotedSchema(schema)}.migrations AS m (name, version, checksum)
 VALUES ${files.map(({ name, version, checksum }) => `('${name}', ${version ?? 'NULL'}, '${checksum}')`).join(', ')}
@@ -12,8 +12,8 @@ ON CONFLICT (name) DO UPDATE SET checksum = excluded.checksum, applied_at = now(
 WHERE m.version IS NULL AND m.checksum <> excluded.checksum`
 
 /**
- * An installation is one transaction. An upgrade has one for each numbered migration, so that it never holds one table's lock
- * while it waits for another's, and one for all functions and grants, in which the files that lock a table come last.
+ * An installation runs in a single transaction. An upgrade uses one transaction per numbered migration to avoid holding one table
+ * lock while waiting for another. A final transaction applies all functions and grants, with the files that lock a table last.
  */
 export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
   const settings = Object.entries(migrationSettings(schema)).map(
@@ -28,7 +28,7 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
       ...(record === undefined ? [] : [recordFiles(schema, [record])]),
     ].map((sql) => `${sql};`)
     if (!installs) return [`\n-- ${name}`, ...lines]
-    // The last step raises the version. So a second run changes nothing, and never replaces the functions of a later release.
+    // The last step updates the version, so rerunning the script is a no-op and never replaces a later release's functions.
     const isDue =
       record.version === null
         ? `(SELECT schema_version < ${version} FROM meta)`

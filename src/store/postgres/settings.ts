@@ -4,15 +4,15 @@ import type { SettingsDiagnosis } from '../shared/engine-port.js'
 import { boolean, single, text } from '../shared/row.js'
 
 interface Settings {
-  /** This describes the problem with the encoding, or is null if there is none. */
+  /** Null if the encoding is supported. */
   readonly encodingProblem: string | null
-  /** This says how to make a read-only session writable, or is null if it is writable. */
+  /** How to make a read-only session writable, or null if it's already writable. */
   readonly readOnlyRemedy: string | null
-  /** Tells whether the database holds an outbox of any release. */
+  /** Whether the database contains an outbox from any release. */
   readonly hasOutbox: boolean
 }
 
-// The table `meta` was called `outbox_meta` in format 1.
+// In format 1, the `meta` table was named `outbox_meta`.
 const SETTINGS_SQL = `SELECT
   current_setting('server_encoding') AS encoding,
   current_setting('transaction_read_only') = 'on' AND NOT pg_is_in_recovery() AS read_only,
@@ -40,10 +40,10 @@ async function readSettings({ database, deadline }: MigrationContext): Promise<S
 }
 
 /**
- * Rejects an unsuitable database before the migration changes anything. Only the first outbox of a database needs UTF8, because
- * earlier releases accepted every encoding and their installations must remain upgradable.
+ * Rejects an unsuitable database before the migration makes any changes. UTF8 is only required for a database's first outbox
+ * because earlier releases accepted any encoding and their installations must remain upgradable.
  *
- * @throws SchemaError that names the setting and how to correct it.
+ * Throws a `SchemaError` that identifies the setting and the fix.
  */
 export async function requireSettings(context: MigrationContext): Promise<void> {
   const { encodingProblem, readOnlyRemedy, hasOutbox } = await readSettings(context)
@@ -53,7 +53,7 @@ export async function requireSettings(context: MigrationContext): Promise<void> 
   }
 }
 
-/** Reports risky settings. A read-only session is not an error, because an operator's user may be read-only on purpose. */
+/** Reports risky settings. A read-only session is only a warning because an operator may be read-only on purpose. */
 export async function diagnoseSettings(context: MigrationContext): Promise<SettingsDiagnosis> {
   const { encodingProblem, readOnlyRemedy } = await readSettings(context)
   const warnings = encodingProblem === null ? [] : [encodingProblem]
@@ -63,7 +63,10 @@ export async function diagnoseSettings(context: MigrationContext): Promise<Setti
   return { errors: [], warnings: [...warnings, ...(await findStrayGrants(context))] }
 }
 
-/** Nobody is granted `routes` on purpose, so a privilege on it was given for all tables. Consumers and Debezium need theirs. */
+/**
+ * Detects blanket grants by looking for privileges on `routes`, which users never need directly. Excludes the tables that
+ * consumers and Debezium need.
+ */
 const STRAY_GRANTS_SQL = `WITH grants AS (
     SELECT DISTINCT r.rolname, n.nspname, c.relname
     FROM pg_namespace n

@@ -2,10 +2,10 @@
 const piece = /--[^\n]*|\/\*[^]*?\*\/|'(?:[^']|'')*'|"(?:[^"]|"")*"|(\$\w*\$)[^]*?\1|;|[^;'"$/-]+|[^]/g
 
 /**
- * Splits SQL text into statements without their semicolons, because the Data API takes one at a time.
+ * Splits SQL into statements without semicolons because the Data API only runs one at a time.
  *
- * Comments are removed, because the Data API may misread a quote or semicolon in one. Those in a dollar-quoted body stay.
- * Nested comments and escaped quotes in E'...' strings are not supported.
+ * Strips comments outside dollar-quoted bodies because the Data API can misinterpret quotes and semicolons inside them. Nested
+ * comments and escaped quotes in E'...' strings aren't supported.
  */
 export function splitStatements(sql: string): readonly string[] {
   const statements: string[] = []

@@ -8,5 +8,5 @@ import { requireSchema } from '../shared/schema-name.js'
  */
 export const quotedSchema = (schema: string): string => `"${requireSchema(schema)}"`
 
-/** Quotes any name, such as that of a role or a database. */
+/** Quotes an arbitrary identifier, such as a role or database name. */
 export const quotedIdentifier = (name: string): string => `"${name.replaceAll('"', '""')}"`

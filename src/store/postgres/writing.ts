@@ -6,11 +6,11 @@ import { quotedSchema } from './sql-name.js'
 
 export const writing: Writing = { quotedSchema, insertEvents }
 
-/** This many ids, or keys of any length, fit into one response of the Data API. */
+/** Number of IDs or maximum-length keys that fit in one Data API response. */
 const MAX_RETURNED_IDS = 5_000
 const MAX_RETURNED_KEYS = 500
 
-/** Writes all rows in one statement: it locks all their ordering keys at once, in an order that cannot deadlock. */
+/** Inserts all rows in one statement, which locks all their ordering keys in a consistent order to prevent deadlocks. */
 async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: string): Promise<WrittenEvents> {
   const idByKey = new Map<string, string>()
   let eventId: string | undefined
@@ -18,7 +18,7 @@ async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: stri
   let open = rows
   while (open.length > 0) {
     const insert = insertEventsStatement(open, schema)
-    // The limit does not stop the insert. An event whose id is not returned is found by its key below.
+    // LIMIT only affects the returned rows, not the insert. The remaining IDs are looked up by idempotency key below.
     const limited = `WITH written AS (${insert.sql}) SELECT * FROM written LIMIT ${MAX_RETURNED_IDS}`
     const written = await run(open.length > MAX_RETURNED_IDS ? { ...insert, sql: limited } : insert)
     const writtenIds = new Set(written.map((row) => text(row, 'id')))
@@ -35,7 +35,7 @@ async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: stri
         transactionRow ??= row
       }
     }
-    // If cleanup has deleted the conflicting event meanwhile, the key is free and the insert is repeated.
+    // If cleanup deleted the conflicting event in the meantime, the key is available again, so retry the insert.
     open = open.filter((row) => !idByKey.has(row.idempotencyKey ?? ''))
   }
   transactionRow ??= (await run(transactionStatement))[0] ?? {}
@@ -45,14 +45,14 @@ async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: stri
   }
 }
 
-/** Identifies a server by its start time. It is a number, because the format of a date depends on the session. */
+/** Identifies a server by its start time. Uses a number because date formats depend on the session. */
 const server = 'CAST(extract(epoch FROM pg_postmaster_start_time()) AS text)'
 const currentTransaction = `CAST(pg_current_xact_id() AS text) AS xid, ${server} AS server`
 
 const EVENT_COLUMNS = `id, event_type, event_version, aggregate_type, aggregate_id, ordering_key,
   destination, headers, payload, idempotency_key, available_at`
 
-/** Binds JSON text as `text` first, because postgres.js would encode a parameter of type `json` a second time. */
+/** Binds JSON as `text` first because postgres.js would double-encode a `json` parameter. */
 const asJson = (parameter: string): string => `CAST(CAST(${parameter} AS text) AS json)`
 
 /**
@@ -82,8 +82,8 @@ export function insertEventsStatement(events: readonly NewEventRow[], schema: st
 }
 
 /**
- * Returns the events that have these idempotency keys, with the columns `idempotency`, `id`, `xid` and `server`. This cannot be
- * part of the insert, because a statement that waited for another transaction does not see what that one wrote.
+ * Looks up events by idempotency key, returning `idempotency`, `id`, `xid` and `server`. This must be separate from the insert
+ * because a statement can't see rows written by a transaction that it waited for.
  */
 async function findEventsByIdempotencyKey(run: Run, keys: readonly string[], schema: string): Promise<readonly SqlRow[]> {
   const rows = await run(eventsByIdempotencyKeyStatement(keys, schema))
@@ -97,8 +97,9 @@ async function findEventsByIdempotencyKey(run: Run, keys: readonly string[], sch
 }
 
 /**
- * Selects events by idempotency key. Under SERIALIZABLE that read could fail unrelated transactions, so the statement skips it
- * and returns one row with a null id, which means "call `find_event_id`". It still reads if the schema predates that function.
+ * Selects events by idempotency key. Under SERIALIZABLE, this read could make unrelated transactions fail, so the statement
+ * instead returns one row with a null ID, which means "call `find_event_id`". If that function isn't installed, it reads the
+ * table anyway.
  */
 export function eventsByIdempotencyKeyStatement(keys: readonly string[], schema: string): SqlStatement {
   const mustAvoidRead = `(
@@ -121,14 +122,15 @@ export function eventsByIdempotencyKeyStatement(keys: readonly string[], schema:
 const transactionStatement: SqlStatement = { sql: `SELECT ${currentTransaction}`, repeatable: true }
 
 /**
- * Selects the `outcome` of a transaction: `committed`, `aborted`, `in progress` or `absent`.
+ * Selects a transaction's `outcome`: `committed`, `aborted`, `in progress` or `absent`.
  *
- * Its event proves a commit. Otherwise the server is asked, but after a restart it only knows that the event is absent. The
- * outcome is null if the transaction is too old, or if it wrote no event and the server has restarted.
+ * If the transaction's event exists, it committed. Otherwise, we query the transaction status, unless the server restarted, in
+ * which case we only know that the event is absent. The outcome is null if the transaction is too old, or if it didn't write an
+ * event and the server restarted.
  */
 export function commitProof({ eventId, postgres }: TransactionTrace, schema: string): CommitProof {
   const statement = {
-    // If the id counts as committed but the event is not visible, it committed during this statement or is not ours.
+    // If the xid is committed but the event isn't visible, it either committed during this statement or isn't our transaction.
     sql: `SELECT CASE
         WHEN EXISTS (SELECT 1 FROM ${quotedSchema(schema)}.events WHERE id = CAST(:id AS uuid)) THEN 'committed'
         WHEN :server <> ${server} THEN CASE WHEN CAST(:id AS uuid) IS NOT NULL THEN 'absent' END

@@ -16,12 +16,12 @@ import { boolean, integer, integerOrNull, single, text, textOrNull } from '../sh
 
 const MAX_CRASHES = { none: 0, 'first-crash': 1, 'second-crash': 2, all: 1_000_000 }
 
-/** Each search for lost events examines this many of the newest events, and as many of the others. */
+/** Each search for lost events checks this many of the newest events, plus the same number of older events. */
 const SCAN_PAGE_EVENTS = 2000
 
 /**
- * Creates the store that the relay, cleanup and the monitor use. Each statement is a transaction of its own and is safe to
- * retry, because the lease token or the state of the queue makes it idempotent.
+ * Creates the store used by the relay, cleanup and the monitor. Each statement runs in a separate transaction and is safe to
+ * retry because the lease token or the queue state makes it idempotent.
  *
  * @example
  * const store = createOutboxStore(database, { schema: 'outbox' })
@@ -135,7 +135,7 @@ function horizonHolder(row: SqlRow): HorizonHolder {
   }
 }
 
-/** Converts an age to seconds. The result is at least 1 ms, because 0 means that there is no event. */
+/** Converts an age to seconds, with a minimum of 1 ms because 0 means that there's no event. */
 function seconds(ageMs: number | null): number {
   return ageMs === null ? 0 : Math.max(ageMs, 1) / 1_000
 }

@@ -1,7 +1,7 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 
-/** Records the threshold of the backlog age alarm, so that `outbox status` and the alarm agree. Null stands for the default. */
+/** Records the backlog age alarm threshold so that `outbox status` agrees with the alarm. Pass null to use the default. */
 export async function recordAlarmAge(
   executor: SqlExecutor,
   schema: string,

@@ -52,7 +52,7 @@ function refuseLongPatterns(routes: readonly { readonly eventType: string }[]): 
   }
 }
 
-/** Stores the routes, and wakes the events that had none. No statement wakes more than one batch. */
+/** Stores the routes and wakes the unrouted events, in batches if there are many. */
 async function storeAndWake(
   executor: SqlExecutor | SqlDatabase,
   schema: string,
@@ -76,10 +76,10 @@ async function storeAndWake(
 }
 
 /**
- * Wakes all full batches of the unrouted events, so that few are left for the one statement that stores the routes. That
- * statement still wakes whatever sleeps, so the order of events does not depend on this step.
+ * Wakes unrouted events in full batches to reduce the work for the statement that stores the routes. That statement wakes any
+ * remaining events, so ordering doesn't depend on this step.
  *
- * The batches share a transaction, because a relay would put each to sleep again under the old routes.
+ * The batches share one transaction. Otherwise, a relay would put them back to sleep using the old routes.
  */
 async function wakeUnroutedAhead(database: SqlDatabase, schema: string, options?: PagingOptions): Promise<void> {
   const { operations } = await engineOf(database, options)
@@ -100,7 +100,7 @@ async function wakeUnroutedAhead(database: SqlDatabase, schema: string, options?
   }
 }
 
-/** Gives a new destination its row, so that it can be paused before it is configured. */
+/** Inserts a row for a new destination so that it can be paused before it's configured. */
 export async function addDestinationRow(
   executor: SqlExecutor,
   schema: string,
@@ -115,7 +115,7 @@ export async function addDestinationRow(
   await executor.execute({ sql, parameters: { name, existing: name }, repeatable: true }, options)
 }
 
-/** Replaces the digests with which a relay process compares its settings. */
+/** Replaces the digests that a relay process uses to detect configuration drift. */
 export async function recordSettingDigests(
   executor: SqlExecutor,
   schema: string,

@@ -1,4 +1,5 @@
-// A former name's row says which name has taken its place, but only until it is used again. The audit log keeps it after that.
+// A renamed destination's old row points to its new name until the old name is reused. After that, the audit log holds the
+// mapping.
 import { randomUUID } from 'node:crypto'
 import { deploymentActor } from '../../core/model/backlog.js'
 import type { EarlierRenames } from '../../core/model/former-name.js'

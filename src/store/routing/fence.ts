@@ -1,5 +1,6 @@
-// CloudFormation rolls back without waiting for a migration that it has cancelled, so two invocations with different settings
-// can run at once. The latest one records itself among the digests in `meta`, and each change checks that record under its lock.
+// CloudFormation rolls back without waiting for a canceled migration, so two invocations with different settings can run
+// concurrently. The latest invocation stores a fencing token in `meta.setting_digests`, and every change locks and checks that
+// token.
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase, SqlExecutor, SqlResult, SqlStatement } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
@@ -11,21 +12,21 @@ import { single, textOrNull } from '../shared/row.js'
 import { recordSettingDigests } from './configure.js'
 
 export interface MigrationInvocation {
-  /** Lambda may deliver a request twice. The two invocations then have the same id, and neither stops the other. */
+  /** If Lambda delivers a request twice, both invocations have the same ID and don't fence each other. */
   readonly id: string
-  /** This is the function's own time, because its first call may reach the database after all calls of a later invocation. */
+  /** Uses the function's clock because its first call can reach the database after all calls from a later invocation. */
   readonly startedAtMs: number
 }
 
-/** A later invocation of the migration has begun. */
+/** Thrown when a later migration invocation has taken over. */
 export class SupersededError extends SchemaError {}
 
-/** A record that is further in the future comes from a wrong clock, and must not block deployments. */
+/** Tokens further in the future than this come from an incorrect clock and must not block deployments. */
 const MAX_CLOCK_SKEW_MS = 60_000
 
 /**
- * Returns a database on which statements run only until a later invocation has run one. They then throw `SupersededError`.
- * Every statement must be repeatable, and the outbox must be installed.
+ * Wraps the database so that statements throw `SupersededError` once a later invocation has run a statement. All statements must
+ * be idempotent, and the outbox must be installed.
  */
 export function fence(context: MigrationContext, invocation: MigrationInvocation): SqlDatabase {
   const { database } = context
@@ -34,14 +35,15 @@ export function fence(context: MigrationContext, invocation: MigrationInvocation
     await lockAndCheck(transaction, context, invocation)
     if (statement.sql.startsWith('CALL ')) return callInSecondSession(statement)
     const result = await transaction.execute(statement, context)
-    // New digests must not replace the record.
+    // Writing new digests overwrites the fencing token, so restore it.
     if (statement.sql.includes('SET setting_digests')) await lockAndCheck(transaction, context, invocation)
     return result
   }
 
   /**
-   * MySQL's procedure begins and commits a transaction of its own, which in the first session would release the lock. Within a
-   * transaction the connection does not retry it, so every further attempt releases the lock and passes the check again.
+   * The MySQL procedure starts and commits its own transaction, which would release the lock if it ran in the first session.
+   * Using an explicit transaction also disables connection-level retries, so every retry releases the lock and rechecks the
+   * token.
    */
   async function callInSecondSession(statement: SqlStatement): Promise<SqlResult> {
     const session = await database.begin(context)
@@ -76,7 +78,7 @@ async function lockAndCheck(transaction: SqlExecutor, context: MigrationContext,
   const { quoted } = await engineOf(database, context)
   const opening = (await nameOfEngine(database, context)) === 'postgres' ? OPENING_STATEMENTS : []
   for (const sql of opening) await transaction.execute({ sql, repeatable: true }, context)
-  // On MySQL a locking read takes no snapshot, so the routine after it still takes its own locks before it reads.
+  // On MySQL, a locking read doesn't create a snapshot, so the next routine still acquires its locks before its first read.
   const sql = `SELECT setting_digests FROM ${quoted(schema)}.meta FOR UPDATE`
   const { rows } = await transaction.execute({ sql, repeatable: true }, context)
   const digests = JSON.parse(textOrNull(single(rows), 'setting_digests') ?? '{}') as Record<string, string>

@@ -13,17 +13,17 @@ export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick
   readonly database: SqlExecutor
 }
 
-/** The ids of a batch stand in its entry of the audit log, and a row of the Data API holds 64 KB. */
+/** Each batch's IDs are stored in its audit entry, which must fit the Data API's 64 KB row limit. */
 const BATCH_EVENTS = 500
-/** MySQL refreshes its list of transactions only if nobody has read it for 100 ms. */
+/** MySQL only refreshes its transaction list if it hasn't been read for 100 ms. */
 const POLL_MS = 200
 const MAX_TRANSACTION_WAIT_MS = 30_000
-/** This much of the deadline is left for the rest of the migration. */
+/** Time reserved for the rest of the migration. */
 const RESERVE_MS = 10_000
 
 /**
- * Waits for the transactions that are open now, for at most 30 seconds. After a change of the routes, they can still commit
- * events that followed the old ones. It takes no lock, so no writer waits for it.
+ * Waits up to 30 seconds for currently open transactions, which can still commit events using the old routes after a route
+ * change. This doesn't take any locks, so it never blocks writers.
  */
 export async function waitForOpenTransactions(context: BacklogContext): Promise<void> {
   const limit = deadlineAfter(context.clock, Math.min(MAX_TRANSACTION_WAIT_MS, context.deadline.remainingMs() / 2))
@@ -40,18 +40,18 @@ async function readOpenTransactions(context: BacklogContext): Promise<readonly s
   try {
     return (await context.database.execute(operations.openTransactions(), context)).rows.map((row) => text(row, 'id'))
   } catch (error) {
-    // A user who may not see other sessions has to wait for the whole time. SQLSTATE class 42 covers missing privileges.
+    // If the user can't see other sessions, wait for the full duration. SQLSTATE class 42 includes permission errors.
     if (error instanceof SqlError && error.sqlState?.startsWith('42') === true) return ['unknown']
     throw error
   }
 }
 
 /**
- * Reroutes the events of one queue to another, and waits for those in flight. Returns false if the time ran out.
- * Both destinations must be paused, because the batches come in no particular order.
+ * Reroutes all events from one queue to another, waiting for in-flight events. Returns false on timeout. Both destinations must
+ * be paused because the batches are unordered.
  *
- * A reroute also retries a failed event. One that blocks no key therefore stays behind: later events of its key may have been
- * delivered, and only an operator may send it after them.
+ * Rerouting also retries failed events, so we skip failed events that aren't blocking a key. Later events with the same key may
+ * already have been delivered, and only an operator can decide to send an event out of order.
  */
 export async function moveBacklog(context: BacklogContext, from: string, to: string): Promise<boolean> {
   for await (const page of queuePages(context.database, context.schema, context)) {
@@ -76,7 +76,7 @@ async function movePage(context: BacklogContext, page: KeysetPage | undefined, f
     if (rows.length === 0) return true
     const filter = { destination: from, to, ids: rows.map((row) => text(row, 'id')) }
     const moved = await operations.apply(fenced, schema, { ...action, filter, request: randomUUID() }, context)
-    // Services that name the old destination in their rows may go on writing, so the queue need never be empty.
+    // Don't wait for an empty queue because services that specify the old destination explicitly may keep writing to it.
     if (moved === rows.length && moved < BATCH_EVENTS) return true
     if (moved === 0) await clock.sleep(POLL_MS)
   } while (deadline.remainingMs() > RESERVE_MS)

@@ -1,4 +1,4 @@
-/** The roles that all outboxes of a cluster share. Each outbox has a role of its own for each of them. */
+/** The roles shared by all outboxes in a cluster. Each outbox also has its own version of each role. */
 export const sharedRoleNames = [
   'outbox_writer',
   'outbox_relay',
@@ -8,17 +8,17 @@ export const sharedRoleNames = [
   'outbox_eraser',
 ] as const
 
-/** An outbox works without this role, which its owner may be unable to add to an installation from before 0.4.0. */
+/** This role is optional because the owner of a pre-0.4.0 installation may not be allowed to create it. */
 export const optionalRole = 'outbox_eraser'
 
 /** The name of an outbox's own role, such as `outbox_writer.shop.outbox`. */
 export const ownRole = (sharedRole: string, scope: string): string => `${sharedRole}.${scope}`
 
-/** Tells whether a name is that of a shared role, or of any outbox's own role. */
+/** Returns whether a name is reserved for a shared or outbox-specific role. */
 export const isRoleName = (name: string): boolean =>
   sharedRoleNames.some((shared) => name === shared || name.startsWith(ownRole(shared, '')))
 
-/** One privilege of one role. A grant on a function holds for all of its overloads. */
+/** A privilege granted to a role. Function grants apply to all overloads. */
 export interface Grant {
   readonly role: string
   readonly privilege: string
@@ -26,19 +26,19 @@ export interface Grant {
   /** The name of the object, or `*` for the schema. */
   readonly object: string
   readonly column?: string | undefined
-  /** The object is a routine of an earlier release, so the grant applies only where that release has installed it. */
+  /** Marks a routine from an earlier release. The grant only applies if the routine exists. */
   readonly ifExists?: boolean
 }
 
 /** The privileges that the outbox's roles hold in the database. */
 export interface Permissions {
-  /** What the names of this outbox's own roles end with. */
+  /** The suffix of this outbox's own role names. */
   readonly scope: string
   /** False if the outbox's own roles are missing and the current user may not create them. */
   readonly hasOwnRoles: boolean
-  /** The shared roles that are missing, if the current user may not create them. */
+  /** The shared roles that don't exist and that the current user can't create. */
   readonly absentRoles?: readonly string[]
-  /** The shared roles whose counterpart among the outbox's own is missing, if the current user may not create it. */
+  /** The outbox-specific roles that don't exist and that the current user can't create, listed by their shared names. */
   readonly absentOwnRoles?: readonly string[]
   /** The names of the schema's routines, on an engine that has grants with `ifExists`. */
   readonly routines?: readonly string[]
@@ -51,11 +51,13 @@ export const grantKey = ({ role, privilege, object, column }: Omit<Grant, 'kind'
 
 export interface GrantChanges {
   readonly missing: readonly Grant[]
-  /** Privileges of the shared roles on an outbox that has switched them off. */
+  /** Privileges that the shared roles still hold after the outbox disabled them. */
   readonly surplus: readonly Grant[]
 }
 
-/** Compares the wanted grants with those that are held. If these are unknown, every change is assumed to be needed. */
+/**
+ * Compares the desired grants with the current ones. If the current grants are unreadable, assumes that every change is needed.
+ */
 export function compareGrants(wanted: readonly Grant[], permissions: Permissions, sharedRoles: boolean): GrantChanges {
   const { scope, hasOwnRoles, absentRoles = [], absentOwnRoles = [], routines = [], held } = permissions
   const grants = wanted.filter(({ ifExists = false, object }) => !ifExists || routines.includes(object))
@@ -68,7 +70,7 @@ export function compareGrants(wanted: readonly Grant[], permissions: Permissions
   }
 }
 
-/** Whether only the outbox's own role may write. This decides `meta.shared_roles` when that row was lost. */
+/** Returns whether only the outbox's own role can write. Used to infer `meta.shared_roles` if the row was lost. */
 export function looksTightened({ scope, held }: Permissions): boolean {
   const mayInsert = (role: string): boolean =>
     held?.has(grantKey({ role, privilege: 'INSERT', object: 'events', column: undefined })) === true

@@ -2,18 +2,20 @@ import { SchemaError, SqlError, type SqlFailureKind } from '../../core/model/err
 import type { SqlStatement, SqlTransaction } from '../../core/ports/index.js'
 import type { MigrationContext, SchemaFile } from './port.js'
 
-/** What passes by itself. After a commit whose answer was lost, the next attempt finds the file's record, or does not. */
+/** Transient failures. A lost commit response is safe to retry because the next attempt checks whether the file was recorded. */
 const passing: readonly SqlFailureKind[] = ['not-executed', 'rolled-back', 'transaction-lost', 'ambiguous']
 
-/** Names the files of one transaction in its errors. New routines share one, and so may the tables of a new outbox. */
+/**
+ * Returns a label for error messages. A transaction covers multiple files when it creates new routines or a new outbox's tables.
+ */
 export function nameOfFiles([first, ...others]: readonly SchemaFile[]): string {
   if (others.length === 0) return first?.name ?? ''
   return first?.version === null ? 'new functions' : 'new tables'
 }
 
 /**
- * Runs `opening` and `work` in a transaction, again and again until it succeeds, fails for good, or the deadline is near.
- * `commitUnknown`: an earlier attempt may have been committed.
+ * Runs `opening` and `work` in a transaction, retrying until it succeeds, fails permanently or nears the deadline.
+ * `commitUnknown` is true if an earlier attempt may have committed.
  */
 export async function migrationTransaction<Result>(
   { database, schema, clock, deadline }: MigrationContext,
@@ -42,7 +44,7 @@ export async function migrationTransaction<Result>(
       if (!(error instanceof SqlError)) throw error
       if (!passing.includes(error.kind))
         throw new SchemaError(`${name}: could not be applied to schema "${schema}": ${error.message}`, { cause: error })
-      // what the database itself said tells more than that the time was up
+      // Prefer the database error because it's more informative than a timeout.
       if (telling === undefined || error.sqlState !== undefined) telling = error
       if (deadline.remainingMs() <= waitMs) {
         const reason = `not applied to schema "${schema}" in the time given; last failure: ${telling.message}`

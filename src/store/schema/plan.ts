@@ -1,7 +1,7 @@
 import type { Catalogue, MigrationEngine, SchemaFile } from './port.js'
 import { catalogueKey, type IndexDefinition, type SchemaStatement } from './statements.js'
 
-/** The names to ask the catalogue for. */
+/** Returns the object names to look up in the catalog. */
 export function objectNames(statements: readonly SchemaStatement[]): readonly string[] {
   return [...new Set(statements.map(({ name }) => name).filter((name) => /^\w+$/.test(name)))]
 }
@@ -12,9 +12,10 @@ export const isMissing = (statement: SchemaStatement, catalogue: Catalogue): boo
 const mayReplace = ({ sql }: SchemaStatement): boolean => sql.startsWith('CREATE OR REPLACE')
 
 /**
- * Returns the statements of a file that must run. A file that is recorded, and whose objects all exist, needs none.
- * Concurrent indexes, and those that a table has lost, are left out, because `missingIndexes` are built without blocking writers.
- * Only a small table gets a concurrent index at once, since a concurrent build would wait for every old snapshot of the database.
+ * Returns the statements that need to run for a file. The list is empty if the file is recorded and all its objects exist.
+ *
+ * Concurrent and lost indexes are excluded because they're built later without blocking writers (see `missingIndexes`). The
+ * exception is a new index on a small table, which is built immediately because a concurrent build waits for every old snapshot.
  */
 export function planFile(statements: readonly SchemaStatement[], catalogue: Catalogue, isRecorded: boolean): readonly string[] {
   const isBuiltLater = ({ kind, indexes, isConcurrent = false }: SchemaStatement): boolean => {
@@ -50,9 +51,9 @@ export function missingIndexes(statements: readonly SchemaStatement[], catalogue
 }
 
 export interface FunctionOrder {
-  /** Files that only add routines, and so change nothing that is in use. An interrupted run may have created some already. */
+  /** Files that only add routines and don't affect anything in use. An interrupted run may have already created some of them. */
   readonly additions: readonly SchemaFile[]
-  /** The other files. Triggers come last, because they fire as soon as they exist. */
+  /** All other files. Triggers come last because they fire as soon as they exist. */
   readonly replacements: readonly SchemaFile[]
 }
 

@@ -3,7 +3,7 @@ import type { Grant } from './grants.js'
 export interface ColumnDefinition {
   readonly table: string
   readonly name: string
-  /** The type as `Catalogue` spells it. */
+  /** The type name as it appears in `Catalogue`. */
   readonly type: string
   /** The collation, unless it is the default one. */
   readonly collation?: string | undefined
@@ -25,7 +25,7 @@ export interface IndexDefinition {
   readonly definition: string
 }
 
-/** What a statement did to the catalogue when `npm run schema` ran it. */
+/** The catalog change that `npm run schema` observed when running a statement. */
 export interface StatementEffect {
   /** What the statement creates. A statement of kind `other` is run whenever its file is, so it must be repeatable. */
   readonly kind: 'table' | 'column' | 'index' | 'sequence' | 'view' | 'routine' | 'trigger' | 'other'
@@ -34,9 +34,9 @@ export interface StatementEffect {
   readonly indexes?: readonly IndexDefinition[] | undefined
   /** The columns of a table's primary key, in parentheses. */
   readonly primaryKey?: string | undefined
-  /** Set to the table of a PostgreSQL trigger if the statement only makes it fire in the replica role too. */
+  /** The trigger's table, if this is a PostgreSQL `ENABLE ALWAYS TRIGGER` statement. */
   readonly enablesAlwaysOn?: string | undefined
-  /** Set for a `GRANT`, which the migrator does not run as it stands. */
+  /** Set for `GRANT` statements, which the migrator doesn't run verbatim. */
   readonly grants?: readonly Grant[] | undefined
 }
 
@@ -44,7 +44,7 @@ export interface SchemaStatement extends StatementEffect {
   readonly sql: string
   /** Whether the file asks for this index to be built outside its transaction. */
   readonly isConcurrent?: boolean
-  /** The catalogue key that exists only if the object has this very text, where the database can tell. */
+  /** A catalog key that only exists if the installed definition matches exactly. Not available for all objects. */
   readonly fingerprint?: string
   /** Matches the names of older triggers that this one replaces. */
   readonly replaces?: RegExp
@@ -52,7 +52,7 @@ export interface SchemaStatement extends StatementEffect {
 
 export const plainStatement = (sql: string): SchemaStatement => ({ sql, kind: 'other', name: '' })
 
-/** The key under which the catalogue lists what a statement creates. */
+/** Returns the catalog key for the object that a statement creates. */
 export const catalogueKey = ({ kind, name }: StatementEffect): string => `${kind} ${name}`
 
 /** Returns the SQL that follows a column's name in a table's definition. */
@@ -68,10 +68,10 @@ export function columnSql(column: ColumnDefinition): string {
   ].join(' ')
 }
 
-/** Makes a statement that creates a table, column, index or sequence do nothing if that exists. */
+/** Adds `IF NOT EXISTS` to a statement that creates a table, column, index or sequence. */
 export function unlessExists({ kind, sql }: SchemaStatement): string {
   const keyword = kind === 'column' ? 'ADD COLUMN' : kind.toUpperCase()
-  // The statement that inserts the first rows of a table has the table's kind too.
+  // Statements that seed a table also have the `table` kind.
   const isDefinition = sql.startsWith('CREATE ') || kind === 'column'
   return isDefinition && !sql.includes('IF NOT EXISTS') ? sql.replace(keyword, `${keyword} IF NOT EXISTS`) : sql
 }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import type { EngineName } from './engine-name.js'
 
-/** The columns of `events` that can be mapped, in the order of the parameters of MySQL's routines. */
+/** The mappable `events` columns, in the parameter order of the MySQL routines. */
 export const eventFields = [
   'id',
   'event_type',
@@ -21,7 +21,7 @@ export const eventFields = [
 
 export type EventField = (typeof eventFields)[number]
 
-/** The row's own id is not yet the event's, so our tables have another name for it. */
+/** Our tables store `id` as `source_id` because the source row's ID isn't necessarily the event ID. */
 export const storedName = (field: EventField | typeof WHERE): string => (field === 'id' ? 'source_id' : field)
 
 export interface TableName {
@@ -29,7 +29,7 @@ export interface TableName {
   readonly name: string
 }
 
-/** Decides how a value becomes text. An `instant` has a time zone, and a `time` has none. */
+/** Determines how a value is converted to text. An `instant` has a time zone, while a `time` doesn't. */
 export type ValueKind = 'text' | 'integer' | 'binary' | 'instant' | 'time' | 'other'
 
 export interface SourceColumn {
@@ -37,12 +37,12 @@ export interface SourceColumn {
   readonly type: string
   readonly kind: ValueKind
   readonly isNullable: boolean
-  /** Whether the database numbers the rows in this column. */
+  /** Whether this is an auto-increment, serial or identity column. */
   readonly isSerial: boolean
   readonly isPartitionKey: boolean
-  /** Its default, as the catalogue shows it. */
+  /** The default value as shown in the catalog. */
   readonly defaultSql: string | null
-  /** On PostgreSQL, the expression of a virtual column, which is null in a trigger. */
+  /** PostgreSQL only. A virtual column's expression, which we need because the column reads as null in triggers. */
   readonly virtualSql?: string | undefined
   /** On MySQL, the collation of a text column. */
   readonly collation: string | null
@@ -52,20 +52,20 @@ export interface SourceTable extends TableName {
   readonly columns: readonly SourceColumn[]
   /** The primary key, or else a unique key without nulls. It is empty if there is neither. */
   readonly key: readonly string[]
-  /** On MySQL, the default of each column that has an expression as its default. */
+  /** MySQL only. The default expressions, by column. */
   readonly defaults?: Readonly<Record<string, string>>
   /** Why the table cannot be adopted, or null. */
   readonly obstacle: string | null
   /** On PostgreSQL, the owner of a partitioned table, who must be able to add partitions. */
   readonly partitionOwner: string | null
-  /** On PostgreSQL, the schemas in which the names of an expression are looked up. */
+  /** PostgreSQL only. The schemas used to resolve names in expressions. */
   readonly searchPath: readonly string[]
 }
 
 /** A column or an expression over the table's columns. */
 export interface MappedValue {
   readonly sql: string
-  /** The columns that it reads. */
+  /** The columns referenced by `sql`. */
   readonly columns: readonly string[]
   /** False if `sql` is only the quoted name of a column. */
   readonly isExpression: boolean
@@ -85,56 +85,56 @@ export interface TableConstraint {
   readonly name: string
   /** The columns or expressions of a key. A check or policy has none. */
   readonly parts: readonly string[]
-  /** Whether it leaves out a row in which a part is null. */
+  /** Whether rows with a null in any key part are exempt from the constraint. */
   readonly skipsNulls: boolean
-  /** SQL over one row, which keeps the constraint unless this is false. An index has it only if it is partial. */
+  /** A per-row SQL condition. The row satisfies the constraint unless it's false. Only partial or invalid indexes have one. */
   readonly condition: string | null
-  /** On PostgreSQL, for an index that only a partition has: the ids of that partition and of the tables above it. */
+  /** PostgreSQL only. For an index defined directly on a partition, the OIDs of the partition and its ancestors. */
   readonly lineage?: readonly string[] | undefined
 }
 
 export interface TableRules {
   readonly constraints: readonly TableConstraint[]
-  /** The expression of each generated column, in the order of the table. */
+  /** The expression for each generated column, in column order. */
   readonly generated: ReadonlyMap<string, string>
 }
 
 /** The trigger stores a row without the mark if `sql` is false for the marked row. */
 export interface MarkGuard extends Pick<MappedValue, 'sql' | 'columns'> {
-  /** If there are any, the row is marked all the same when the mark changes none of these expressions. */
+  /** If this list isn't empty, the guard only applies when the mark changes at least one of these expressions. */
   readonly entry: readonly string[]
 }
 
 export interface MarkConstraint extends Pick<TableConstraint, 'kind' | 'name'> {
   readonly guard?: MarkGuard
-  /** True if only the table's other rows tell whether the mark breaks it. */
+  /** True if a violation depends on other rows in the table, so the trigger can't check for it. */
   readonly isBreakable: boolean
 }
 
-/** Says which existing rows are backfilled, and in which order. */
+/** Specifies which existing rows to backfill, and their order. */
 export interface PendingRows {
   readonly condition: string
   readonly orderBy: string
-  /** The columns by which a listed row is found again. */
+  /** The columns used to look up a listed row. */
   readonly key: readonly SourceColumn[]
 }
 
-/** Everything that the SQL of an adoption is generated from. */
+/** The input for generating an adoption's SQL. */
 export interface Adoption {
   /** The outbox's schema. */
   readonly schema: string
   readonly table: SourceTable
   readonly fields: readonly MappedField[]
-  /** Says where a column does not fit the field that has its name. */
+  /** Warnings about columns that match a field's name but aren't compatible with it. */
   readonly warnings: readonly string[]
-  /** The rows to forward and mark. It reads a new row before the mark. */
+  /** Selects the rows to forward and mark. It's evaluated before the mark is applied. */
   readonly where: MappedValue | undefined
   readonly mark: readonly MarkAssignment[]
   /** The constraints that read a marked column. */
   readonly markConstraints: readonly MarkConstraint[]
   /** The generated columns that the trigger computes to check the mark. */
   readonly generated: readonly MarkAssignment[]
-  /** Says why the mark is not safe whatever the constraints are, if it is not. */
+  /** Set to the reason if the mark is unsafe regardless of constraints. */
   readonly markFlaw?: string | undefined
   readonly pending: PendingRows | undefined
 }
@@ -145,7 +145,7 @@ export interface InstalledTrigger {
   readonly table: TableName
   /** False if it is disabled, or cannot run. */
   readonly isEnabled: boolean
-  /** On MySQL, the account that it runs as, if that is known to be gone. */
+  /** MySQL only. The trigger's definer, if that account is known to have been dropped. */
   readonly missingDefiner?: string | undefined
 }
 
@@ -154,7 +154,7 @@ export interface LaterTrigger {
   readonly name: string
   /** Its code, and on PostgreSQL its arguments. */
   readonly source: string
-  /** Says how to make it fire first. */
+  /** Instructions for making the trigger fire first. */
   readonly fix: string
 }
 
@@ -176,51 +176,51 @@ export interface AdoptionEngine {
   readonly ownTable: (schema: string, name: string) => string
   readonly now: string
 
-  /** Begins a READ COMMITTED transaction whose waits for locks are short. */
+  /** Starts a READ COMMITTED transaction with short lock timeouts. */
   readonly opening: (searchPath: readonly string[]) => readonly string[]
-  /** Makes the server end the transaction if this client stops, because the Data API would keep its locks for minutes. */
+  /** Makes the server abort the transaction if this client stalls. The Data API would otherwise hold its locks for minutes. */
   readonly limitIdleTime: string
-  /** Ends the waits for locks that a statement cannot refuse with NOWAIT, as far as the engine can. */
+  /** Minimizes the lock waits that NOWAIT doesn't cover, if the engine supports it. */
   readonly stopWaiting: readonly string[]
   /**
-   * Locks what a query's `source_id`, `ordering_key` and `idempotency_key` name, or fails at once if a service holds any of it. It
-   * is empty where `send_row` does that.
+   * Locks each `source_id`, `ordering_key` and `idempotency_key` returned by a query, failing immediately if a service holds one
+   * of the locks. Empty on engines where `send_row` handles this.
    */
   readonly lockKeys: (schema: string, rows: string) => readonly string[]
   /** Returns an expression that waits until no service holds an ordering key. */
   readonly waitForKey: (schema: string, key: string) => string
-  /** Precedes the end of the transaction, and restores what the session must not keep. */
+  /** Runs just before the transaction is closed and resets any session state. */
   readonly closing: (ending: 'commit' | 'rollback') => readonly string[]
   /** Restores the session's settings after a failure, on an engine where a rollback does not. */
   readonly resetSettings?: string
-  /** True if triggers are changed in the transaction that records the change. Otherwise they need a session of their own. */
+  /** True if triggers can be changed in the transaction that records the change. Otherwise, they need a separate session. */
   readonly hasTransactionalDdl: boolean
 
-  /** Without a schema, the table is looked up as the connection would. */
+  /** If `schema` is omitted, uses the connection's search path or default database. */
   readonly readTable: (executor: SqlExecutor, schema: string | undefined, name: string) => Promise<SourceTable | undefined>
   /** Throws the database's error if the expression is invalid. */
   readonly readKind: (run: RunSql, schema: string, table: TableName, sql: string) => Promise<ValueKind>
   readonly readRules: (run: RunSql, table: TableName) => Promise<TableRules>
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
   readonly readLaterTriggers: (executor: SqlExecutor, schema: string, table: TableName) => Promise<readonly LaterTrigger[]>
-  /** Returns the privileges that the user lacks. Where an engine cannot tell in advance, its errors name them. */
+  /** Returns the user's missing privileges. Engines that can't check in advance report them through errors instead. */
   readonly findMissingPrivileges: (executor: SqlExecutor, schema: string, table: TableName) => Promise<readonly string[]>
-  /** Fails if a constant of the mark does not fit its column, where `markSomeRows` would need a row to show that. */
+  /** Fails if a constant mark value doesn't fit its column. Only needed if `markSomeRows` can't detect that on an empty table. */
   readonly probeMark: (adoption: Adoption) => readonly string[]
   /** Marks at most `maxRows` of the rows that meet the condition. */
   readonly markSomeRows: (adoption: Adoption, condition: string, maxRows: number) => string
   /** Fails if the previous statement had a warning that a trigger would treat as an error. */
   readonly requireNoWarning?: (run: RunSql) => Promise<void>
 
-  /** Converts a value to the text that our routines take. */
+  /** Converts a value to the text format that our routines expect. */
   readonly asText: (field: EventField, kind: ValueKind, sql: string) => string
-  /** Returns a short text that is equal only for equal texts, whatever their collation. */
+  /** Returns SQL that hashes a string for exact comparison, regardless of collation. */
   readonly digest: (sql: string) => string
-  /** Returns how far a valid time, as `asText` gives it, lies in the future. */
+  /** Returns SQL for the number of seconds until a timestamp, which must be valid and formatted by `asText`. */
   readonly secondsAhead: (schema: string, sql: string) => string
   /** The name of the session's time zone. */
   readonly timeZone: string
-  /** Returns the expressions that `--map` needs for a local time, for a UUID in bytes, and for text as bytes. */
+  /** These three build `--map` expressions that convert a local time, decode a binary UUID and cast text to bytes. */
   readonly fromLocalTime: (sql: string, zone: string) => string
   readonly fromBinaryUuid: (sql: string) => string
   readonly toBytes: (sql: string) => string
@@ -228,7 +228,7 @@ export interface AdoptionEngine {
   readonly asColumn: (column: SourceColumn, sql: string) => string
   /** Returns the columns that the mapping reads, as JSON text. */
   readonly sourceRow: (adoption: Adoption) => string
-  /** Calls `send_row` or `find_row_problem` on the relation `mapped`, which has a column for each field. */
+  /** Calls `send_row` or `find_row_problem` on the `mapped` relation, which has one column per field. */
   readonly sendRow: (adoption: Adoption) => string
   readonly findRowProblem: (schema: string) => string
   readonly call: (
@@ -238,18 +238,18 @@ export interface AdoptionEngine {
   ) => string
   /** Converts a key to JSON text. */
   readonly encodeKey: (key: readonly SourceColumn[]) => string
-  /** Returns the condition that a row has the key in `encoded`. */
+  /** Returns a SQL condition that matches the row with the `encoded` key. */
   readonly matchesKey: (key: readonly SourceColumn[], encoded: string) => string
-  /** Orders rows that `orderBy` leaves equal. */
+  /** Breaks ties in `orderBy`. */
   readonly tieBreaker: (adoption: Adoption, key: readonly SourceColumn[]) => string
   readonly markRows: (adoption: Adoption, listed: string, condition: string) => string
-  /** Checks the constraints that would otherwise fail only the commit. */
+  /** Checks deferred constraints now instead of at commit. */
   readonly checkDeferred: readonly string[]
   readonly afterListing: (schema: string) => readonly string[]
   readonly insertIfAbsent: (table: string, values: Readonly<Record<string, string>>) => string
 
   readonly triggerNames: (adoption: Adoption, revision: string) => readonly string[]
-  /** Waits until no transaction that wrote to the table is open, and keeps new writers out until the commit. */
+  /** Waits for open write transactions on the table and blocks new ones until the commit. */
   readonly lockWriters: (schema: string, table: TableName) => readonly string[]
   readonly createTriggers: (
     adoption: Adoption,
@@ -259,9 +259,9 @@ export interface AdoptionEngine {
   /** Tells the triggers that the backfill is over, if they do not read that from `adoptions`. */
   readonly endBackfill: (adoption: Adoption) => readonly string[]
   readonly dropTrigger: (trigger: InstalledTrigger) => string
-  /** Drops what the triggers leave behind. */
+  /** Drops the generated trigger functions. */
   readonly dropFunctions: (schema: string, table: TableName) => readonly string[]
-  /** Joins the statements of one transaction for the engine's own client. */
+  /** Formats one transaction as a script for psql or mysql. */
   readonly script: (statements: readonly string[]) => string
 }
 
@@ -270,15 +270,15 @@ export const sourceOf = ({ schema, name }: TableName): string => `${schema}.${na
 
 export const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 10)
 
-/** All triggers of one outbox on one table begin with this. */
+/** The name prefix for an outbox's triggers on a table. */
 export const triggerPrefix = (schema: string, table: TableName): string =>
   `outbox_adopt_${shortHash(JSON.stringify([schema, table.schema, table.name]))}_`
 
-/** The reason of a row whose mapping failed follows the field's name. */
+/** Follows the field name in the stored reason when a row's mapping fails. */
 export const MAPPING_FAILED = ' could not be read: its column has changed, or its expression fails for this row'
 
-/** This takes the place of a field's name if the condition failed. */
+/** Used instead of a field name when the --where condition raises an error. */
 export const WHERE = '--where'
 
-/** In the same reason, this precedes each further field whose mapping failed. */
+/** Precedes each additional failed field in the stored reason. */
 export const ALSO_FAILED = '. Nor could '

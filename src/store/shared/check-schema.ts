@@ -8,16 +8,16 @@ export { schemaVersion }
 
 export type SchemaCheck = { readonly ok: true } | { readonly ok: false; readonly reason: string; readonly cause?: SqlError }
 
-/** What a handler is, and what it expects. */
+/** Identifies a handler and the outbox it expects. */
 export interface SchemaExpectation {
-  /** Of this package, e.g. `1.4.0`; what follows the third number is ignored. */
+  /** The package version, such as `1.4.0`. Anything after the patch number is ignored. */
   readonly relayVersion: string
   readonly installation: string
   readonly schema: string
 }
 
 /**
- * Whether a relay may run on this outbox; if not, why, in one line. `meta` null: there is no outbox.
+ * Checks whether a relay can run on this outbox and returns a one-line reason if not. Pass null if there's no outbox.
  *
  * @example
  * checkSchema(await store.meta(), { relayVersion: '0.1.0', installation: 'orders', schema: 'outbox' })
@@ -64,7 +64,7 @@ export async function readSchemaCheck(
   }
 }
 
-/** What the databases say of a table or schema that is not there, and of one that the user may not read. */
+/** PostgreSQL and MySQL error codes for a missing table or schema, and for denied access. */
 const missing: readonly unknown[] = ['42P01', '3F000', 1146, 1049]
 const denied: readonly unknown[] = ['42501', 1142, 1143, 1044, 1370]
 
@@ -72,7 +72,7 @@ export const isMissingOutbox = (error: SqlError): boolean => missing.includes(er
 
 export const isPermissionDenied = (error: SqlError): boolean => denied.includes(error.errorNumber ?? error.sqlState)
 
-/** Lets a report go on without an optional part. SQLSTATE class 42 covers missing objects and missing privileges. */
+/** Lets a report continue without an optional section. SQLSTATE class 42 covers missing objects and privileges. */
 export function nullIfUnreadable(error: unknown): null {
   if (error instanceof SqlError && error.sqlState?.startsWith('42') === true) return null
   throw error

@@ -1,5 +1,5 @@
-// The inbox reads its results through the consumer's library, whose options may change the shape of rows and the types of
-// values. So a statement answers with an integer under a one-word name, and a result that cannot be read is an error.
+// The inbox reads results through the consumer's database library, which can be configured to rename columns and convert values.
+// To be safe, statements return integers with single-word column names, and unreadable results throw an error.
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlRow } from '../../core/ports/index.js'
 
@@ -21,7 +21,7 @@ export function hexIn(row: SqlRow, column: string): string {
   return valueIn([row], column, /^([\dA-F]{2})*$/, 'hexadecimal text')
 }
 
-/** Reads the id of a session. Only a timeout needs it, so a test double may leave it out. */
+/** Reads the session ID. It's only needed after a timeout, so test doubles can omit it. */
 export function sessionIn(rows: readonly SqlRow[]): string | undefined {
   return /^[\d/]+$/.exec(String(rows[0]?.['session']))?.[0]
 }

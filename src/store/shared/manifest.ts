@@ -1,4 +1,4 @@
-// The types of `manifest.json`, which `npm run schema` generates from the catalogues of real servers.
+// Types for `manifest.json`, which `npm run schema` generates from the catalogs of real servers.
 import type { EngineName } from './engine-name.js'
 import type { Grant } from '../schema/grants.js'
 import type { SchemaFile } from '../schema/port.js'
@@ -9,7 +9,7 @@ export interface Manifest {
   readonly releases: readonly Release[]
   /** Maps the plain name of each MySQL routine to its installed name. */
   readonly mysqlRoutines: Readonly<Record<string, string>>
-  /** Describes each SQL file, by its path below the engine's folder. */
+  /** Describes each SQL file, keyed by its path relative to the engine's folder. */
   readonly files: Readonly<Record<EngineName, Readonly<Record<string, FileRecord>>>>
 }
 
@@ -24,9 +24,9 @@ export interface FileRecord {
 export interface Release {
   readonly version: string
   readonly schemaVersion: number
-  /** The `shortChecksum` of each function file that it added or changed, and null for each that it deleted. */
+  /** The `shortChecksum` of each added or changed function file, or null for a deleted file. */
   readonly files: Readonly<Record<EngineName, Readonly<Record<string, string | null>>>>
-  /** The roles that may run each MySQL routine that it added or granted anew, under a key such as `FUNCTION claim_v2`. */
+  /** The roles that can execute each new or regranted MySQL routine, with keys such as `FUNCTION claim_v2`. */
   readonly mysqlGrants: Readonly<Record<string, readonly string[]>>
   /** The installed names of the MySQL triggers that it added. */
   readonly mysqlTriggers: readonly string[]
@@ -34,7 +34,7 @@ export interface Release {
 
 export const shortChecksum = ({ checksum }: Pick<SchemaFile, 'checksum'>): string => checksum.slice(0, 8)
 
-/** Tells whether every outbox from this schema version on has this very function file. */
+/** Returns whether every outbox at this schema version or later has this exact function file. */
 export function isInstalledIn(
   releases: readonly Release[],
   schemaVersion: number,
@@ -45,7 +45,7 @@ export function isInstalledIn(
   return latest !== undefined && latest.schemaVersion <= schemaVersion && latest.files[engine][file.name] === shortChecksum(file)
 }
 
-/** Returns the latest roles of every MySQL routine that any of `releases` has granted. */
+/** Returns the most recently granted roles for every MySQL routine in `releases`. */
 export const mysqlGrantsOf = (releases: readonly Release[]): Release['mysqlGrants'] =>
   Object.fromEntries(releases.flatMap(({ mysqlGrants }) => Object.entries(mysqlGrants)))
 

@@ -1,22 +1,22 @@
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlDatabase, SqlExecutor, SqlResult, SqlStatement } from '../../core/ports/index.js'
 
-/** The SQLSTATE with which require_read_committed() rejects a call, before the call has changed anything. */
+/** The SQLSTATE that require_read_committed() raises before a call makes any changes. */
 const WRONG_ISOLATION = '0A000'
 
 const MAX_ATTEMPTS = 3
 
 export const OPENING_STATEMENTS: readonly string[] = [
   'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
-  // Relays wait for the destination locks of this transaction, so it must end soon if the caller dies.
+  // Relays wait on this transaction's destination locks, so release them quickly if the caller dies.
   "SET LOCAL idle_in_transaction_session_timeout = '5s'",
 ]
 
 /**
- * Runs a statement that changes a queue, whatever the default isolation level of the database user is.
+ * Runs a statement that modifies a queue, regardless of the database user's default isolation level.
  *
- * A statement cannot change its own isolation level. If the outbox rejects the default, the statement runs again in an explicit
- * READ COMMITTED transaction. In every other case, and on MySQL, this is the same as `executor.execute`.
+ * A statement can't change its own isolation level, so if the outbox rejects the default, we retry in an explicit READ COMMITTED
+ * transaction. Otherwise, and always on MySQL, this is equivalent to `executor.execute`.
  */
 export async function executeReadCommitted(
   executor: SqlExecutor | SqlDatabase,

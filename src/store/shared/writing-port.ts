@@ -14,7 +14,7 @@ export interface NewEventRow {
   readonly aggregateId?: string | undefined
   readonly orderingKey?: string | undefined
   readonly destination?: string | undefined
-  /** The headers are the text of a JSON object whose values are strings. */
+  /** A JSON-encoded object with string values. */
   readonly headers?: string | undefined
   readonly idempotencyKey?: string | undefined
   /** The event is not delivered before this time, which is in ISO 8601 with a time zone. */
@@ -22,16 +22,16 @@ export interface NewEventRow {
 }
 
 export interface WrittenEvents {
-  /** Each row has its own id here, or that of the earlier event with its idempotency key. */
+  /** The ID for each input row. For a duplicate idempotency key, this is the existing event's ID. */
   readonly ids: readonly string[]
   readonly trace: TransactionTrace
 }
 
-/** Identifies a transaction after it has ended, so that `commitProofOf` can find out whether it committed. */
+/** Identifies a finished transaction so that `commitProofOf` can determine whether it committed. */
 export interface TransactionTrace {
   /** The id of an event that the transaction wrote, if there is one. */
   readonly eventId: string | undefined
-  /** Only PostgreSQL can be asked about a transaction itself. */
+  /** Only PostgreSQL supports querying a transaction's status directly. */
   readonly postgres?: {
     readonly xid: string
     /** The server's start time. A transaction id can be reused after a crash. */
@@ -48,25 +48,27 @@ export interface Driver<Tx> {
   engineOf(tx: Tx): Promise<EngineName>
   /** Runs a statement. The library's errors are thrown unchanged. */
   run(tx: Tx, statement: SqlStatement): Promise<readonly SqlRow[]>
-  /** Set by a library that talks to the server itself, and so never resends a statement as a client of the Data API may. */
+  /** Only implemented for directly connected libraries. Unlike Data API clients, they never resend a statement. */
   plainInsert?(event: NewEventRow, quotedSchema: string): SqlStatement | undefined
-  /** Tells a library that can look up a commit whose response was lost what the transaction has written. */
+  /** Reports what the transaction wrote. For drivers that can verify a commit after a lost response. */
   onWritten?(tx: Tx, trace: TransactionTrace, schema: string): void
-  /** Hands the proof to a library that can check the outcome of a commit whose response was lost. */
+  /** Provides the proof that the driver uses to verify a commit after a lost response. */
   provenBy?(tx: Tx, proof: CommitProof): void
-  /** Tells such a library which query finds the record of `inbox.handle`, until the returned function is called. */
+  /** Registers the query that finds the `inbox.handle` record. Call the returned function to unregister it. */
   requireRecord?(tx: Tx, record: SqlStatement): () => void
-  /** Returns that query, which a write then takes as its condition. */
+  /** Returns the query registered with `requireRecord`, which writes use as a precondition. */
   recordOf?(tx: Tx): SqlStatement | undefined
-  /** Such a library checks the transaction before its own commit. This makes it check one that somebody else will commit. */
+  /** Runs the driver's usual pre-commit check on a transaction that other code will commit. */
   checkIfJoined?(tx: Tx): Promise<void>
 }
 
 /** The writer's SQL for one database engine. `run` executes in the service's open transaction. */
 export interface Writing {
   quotedSchema(schema: string): string
-  /** An engine that goes on after a rollback writes nothing, and throws, unless the query `condition` finds a row. */
+  /**
+   * On engines that keep accepting statements after a rollback, throws without writing unless the `condition` query finds a row.
+   */
   insertEvents(run: Run, events: readonly NewEventRow[], schema: string, condition?: SqlStatement): Promise<WrittenEvents>
-  /** Returns a clearer error if the engine has refused an event that the writer's validation allows. */
+  /** Returns a clearer error if the database rejected an event that passed the writer's validation. */
   explainRefusal?(error: unknown, events: readonly NewEventRow[]): Error | undefined
 }

@@ -10,9 +10,9 @@ import { readProgress } from './steps.js'
 const UNREADABLE = ['42P01', '42703', '42501']
 
 /**
- * Chooses the format 1 outbox that this migration takes over, or has taken over. The outbox of another installation is never
- * chosen, because its events would go to the wrong destinations. Throws `SchemaError` if a first installation would
- * take the place of such an outbox.
+ * Chooses the legacy (format 1) outbox that this migration takes over or previously took over. Never chooses another
+ * installation's outbox because its events would go to the wrong destinations. Throws `SchemaError` if a new installation would
+ * displace that outbox.
  */
 export async function chooseOutbox(
   context: MigrationContext,
@@ -27,9 +27,10 @@ export async function chooseOutbox(
       if (progress?.newSchema === context.schema) return outbox
     }
     if (outbox.state !== 'untouched') continue
-    // Reading another user's table can call that user's functions, and can only lead to a refusal, which a new installation needs.
+    // Reading another user's table can execute their functions. It can only result in an error, which only new installations
+    // need.
     if (!outbox.isOwned && request.takeOverFrom === undefined && (await isServed(context))) continue
-    // An outbox that this user cannot even read is somebody else's.
+    // If this user can't read the outbox, assume that it's unrelated.
     const installation = await readInstallation(context, outbox.schema, 'outbox_meta')
     if (installation !== undefined) untouched.push({ ...outbox, installation })
   }
@@ -44,7 +45,8 @@ export async function chooseOutbox(
   if (!isInPlace && ofInstallation.length === 1) return ofInstallation[0]
   if (named === undefined || named.installation === null) return named
   if (!isInPlace && recorded !== undefined) return undefined
-  // The construct's default installation has changed. Its deployment would replace the old relay with one for an empty outbox.
+  // The construct's default installation name changed after format 1. Deploying would replace the old relay with one that serves
+  // an empty outbox.
   throw new SchemaError(
     `the format 1 outbox in schema "${named.schema}" is served by installation "${named.installation}", not by "${own}". ` +
       `To upgrade it, set installation to "${named.installation}", which no longer defaults to the stack's name. ` +

@@ -9,13 +9,13 @@ export interface Format1Table {
   readonly schema: string
   readonly table: Takeover['table']
   readonly state: 'untouched' | 'unfinished' | 'finished'
-  /** The schema that now holds the events of an outbox, or null if they have not moved. */
+  /** The schema that the outbox's events were moved to, or null if they haven't been moved. */
   readonly movedTo: string | null
   /** Whether the current user may alter it. */
   readonly isOwned: boolean
 }
 
-/** Lists every outbox and inbox of format 1 in the database, including those that have been taken over. */
+/** Lists all format 1 outboxes and inboxes in the database, even if they were already taken over. */
 export async function listFormat1(executor: SqlExecutor, options?: SqlCallOptions): Promise<readonly Format1Table[]> {
   if ((await nameOfEngine(executor, options)) !== 'postgres') return []
   const { rows } = await executor.execute({ sql: readStatements('find').join(), repeatable: true }, options)
@@ -33,12 +33,12 @@ export async function listFormat1(executor: SqlExecutor, options?: SqlCallOption
     .filter(({ schema }) => schema !== LOCAL_NAMES_SCHEMA)
 }
 
-/** Lists what is left to take over. It is one query of the catalogue, which needs no permission. */
+/** Lists the tables that still need a takeover. Runs a single catalog query that doesn't require any privileges. */
 export async function findFormat1(executor: SqlExecutor, options?: SqlCallOptions): Promise<readonly Format1Table[]> {
   return (await listFormat1(executor, options)).filter(({ state }) => state !== 'finished')
 }
 
-/** Picks the table that belongs to a schema by its name: the one in that schema, else the old default for the new default. */
+/** Picks the table in `schema`. For the current default schema, `outbox`, falls back to the old default, `public`. */
 export function pickByName<Table extends Format1Table>(tables: readonly Table[], schema: string): Table | undefined {
   const inSchema = (name: string): Table | undefined => tables.find((table) => table.schema === name)
   return inSchema(schema) ?? (schema === 'outbox' ? inSchema('public') : undefined)

@@ -5,18 +5,18 @@ import type { Format1Table } from './find.js'
 import { runSteps } from './steps.js'
 
 export interface TakeoverReport {
-  /** The tables of format 1 that this call took over, such as `public.outbox`. */
+  /** The format 1 tables that this call took over, such as `public.outbox`. */
   readonly takenOver: readonly string[]
-  /** What was left alone or needs checking, each with its reason and cure. */
+  /** Anything that was skipped or needs review, with the reason and the fix. */
   readonly warnings: readonly string[]
 }
 
 export const nothingTakenOver: TakeoverReport = { takenOver: [], warnings: [] }
 
-/** This many of the highest event ids, which are usually the newest, are compared between the two inboxes. */
+/** Number of event IDs to compare between the two inboxes. We sample the highest IDs, which are usually the newest. */
 const SAMPLE_ROWS = 100
 
-/** Links an inbox of format 1 with the installed one, and copies its rows. */
+/** Links a format 1 inbox to the current inbox and copies its rows. */
 export async function linkInbox(context: MigrationContext, inbox: Format1Table): Promise<TakeoverReport> {
   const name = `${inbox.schema}.outbox_inbox`
   const leaveAlone = (reason: string): TakeoverReport => ({
@@ -38,7 +38,7 @@ export async function linkInbox(context: MigrationContext, inbox: Format1Table):
   return { takenOver: [name], warnings: [] }
 }
 
-/** One consumer that changed tables has few events in both. Two consumers of the same events have nearly all of them in both. */
+/** If one consumer switched tables, the inboxes barely overlap. If two consumers share events, they overlap almost completely. */
 async function servesTwoConsumers(context: MigrationContext, inbox: Format1Table): Promise<boolean> {
   const sql = `
     SELECT count(*) AS in_both

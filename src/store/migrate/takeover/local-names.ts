@@ -1,12 +1,12 @@
 import type { MigrationContext } from '../../schema/port.js'
 import { executeFile, runBlock, type Takeover } from './sql-files.js'
 
-/** The schema in which a local database has the names of format 1. */
+/** The schema that provides the format 1 names in a local database. */
 export const LOCAL_NAMES_SCHEMA = 'outbox_format1'
 
 /**
- * Adds that schema to the database's search path, for sessions that begin afterwards. It comes last, so a service can still
- * create and use a table `outbox` of its own.
+ * Adds that schema to the database's search path for new sessions. It comes last so that a service can still create and use its
+ * own `outbox` table.
  */
 export const extendSearchPathSql = `DO $$
   BEGIN

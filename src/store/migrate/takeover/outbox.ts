@@ -14,13 +14,13 @@ const { migration } = engines.postgres
 
 const LEASE_POLL_MS = 200
 
-/** Old relays are only shut out while this share of the time is left, so that the deployment does not fail without any relay. */
+/** Only stop the old relays if this fraction of the time remains. Otherwise, a timeout could leave no relay running. */
 const SHARE_OF_TIME_FOR_SWITCH = 1 / 3
 
 const targetOf = (context: MigrationContext): MigrationTarget =>
   migrationTarget(context, engines.postgres, readMigrations('postgres'))
 
-/** Throws `SchemaError` with everything that a person must decide or change first. It changes nothing. */
+/** Throws a `SchemaError` listing everything the user must decide or fix before the takeover. Read-only. */
 export async function refuseObstacles(takeover: Takeover, undecidedBuses: readonly string[]): Promise<void> {
   const { context, oldSchema } = takeover
   const indexes = targetOf(context).statements.flatMap((statement) => statement.indexes ?? [])
@@ -34,8 +34,8 @@ export async function refuseObstacles(takeover: Takeover, undecidedBuses: readon
 }
 
 /**
- * Throws `SchemaError` if this is the first deployment since the takeover, and it would replace a bus. `outbox migrate` without
- * a configuration takes the outbox over without knowing the stack's buses.
+ * Throws `SchemaError` if the first deployment after a takeover would replace a bus. This separate check is needed because
+ * `outbox migrate` can run the takeover without a configuration, and so without knowing the stack's buses.
  */
 export async function refuseUndecidedBuses({ context, oldSchema }: Takeover, undecidedBuses: readonly string[]): Promise<void> {
   if (undecidedBuses.length === 0) return
@@ -53,10 +53,10 @@ function describeUndecidedBus(name: string): string {
   )
 }
 
-/** Throws `SchemaError` if the schema of the old outbox also holds tables of the service. */
+/** Throws `SchemaError` if the old outbox shares its schema with the service's tables. */
 export async function refuseSharedSchema(context: MigrationContext): Promise<void> {
   const { database, schema } = context
-  // The tables are listed first, so that those of a concurrent installation are recognised by the catalogue.
+  // List the tables before reading the catalog so that tables created by a concurrent migration are recognized as ours.
   const { rows } = await database.execute(migration.tables(schema), context)
   const catalogue = await readCatalogue(targetOf(context))
   const foreign = rows
@@ -71,12 +71,12 @@ export async function refuseSharedSchema(context: MigrationContext): Promise<voi
   )
 }
 
-/** Creates the record of migrations beside the old outbox. The migrator then accepts that schema although it is not empty. */
+/** Creates the `migrations` table next to the old outbox so that the migrator accepts the nonempty schema. */
 export function adoptSchema(context: MigrationContext): Promise<void> {
   return migration.run(context, 'migrations', () => Promise.resolve(migration.bootstrap(context.schema, new Map())))
 }
 
-/** Moves the events and their state into the installed schema. Everything that takes long happens before old relays stop. */
+/** Moves the events and their state to the new schema. All slow steps run before the old relays are stopped. */
 export async function moveOutbox(takeover: Takeover): Promise<void> {
   const { clock, deadline } = takeover.context
   const reservedMs = deadline.remainingMs() * SHARE_OF_TIME_FOR_SWITCH
@@ -90,12 +90,13 @@ export async function moveOutbox(takeover: Takeover): Promise<void> {
       { name: 'copy-audit', files: ['copy-audit'] },
       { name: 'copy-events', files: ['copy-events'] },
       { name: 'copy-receipts', files: ['copy-receipts'] },
-      // The locks are a trial. A long transaction that would block the switch stops the takeover while old relays still run.
+      // Test the locks now so that a long-running transaction that would block the switch stops us while the old relays still
+      // run.
       { name: 'stop-relays', files: ['lock-writers', 'stop-relays'], before: requireTime },
       { name: 'await-leases', files: ['await-leases'], before: () => clock.sleep(LEASE_POLL_MS) },
       {
         name: 'switch',
-        // Writers are locked out only when the copy has caught up. The second copy takes what they wrote since the first.
+        // Only block writers once the copy has caught up. The second copy picks up anything written since the first.
         files: ['copy-audit', 'copy-queue', 'lock-writers', 'copy-queue', 'move-table', 'status-view', 'history-views'],
       },
       { name: 'unpark', files: ['unpark'] },
@@ -110,7 +111,7 @@ export async function moveOutbox(takeover: Takeover): Promise<void> {
   }
 }
 
-/** Keeps the permissions on the views of format 1 in step with those on the tables. */
+/** Syncs the permissions on the format 1 views with the permissions on the tables. */
 export function syncViewGrants(takeover: Takeover): Promise<void> {
   return runBlock(takeover, 'grants', executeFile(takeover, 'view-grants'))
 }

@@ -4,14 +4,14 @@ import { readTakeoverSql } from '../../schema-files.js'
 
 const { migration } = engines.postgres
 
-/** A table of format 1, and the schema that takes it over. */
+/** A format 1 table and the schema that takes it over. */
 export interface Takeover {
   readonly context: MigrationContext
   readonly oldSchema: string
   readonly table: 'outbox' | 'outbox_inbox'
 }
 
-/** Returns the table that says how far a takeover is. It exists only until the takeover is finished. */
+/** Returns the name of the table that tracks a takeover's progress. It's dropped when the takeover finishes. */
 export const progressTable = ({ oldSchema, table }: Takeover): string => `${engines.postgres.quoted(oldSchema)}.${table}_takeover`
 
 /** Reads the statements of a file in `postgres/takeover/`. */
@@ -38,8 +38,8 @@ export function executeFile(takeover: Takeover, file: string): string {
 }
 
 /**
- * Runs PL/pgSQL in a transaction of its own, while other migrators are locked out. `EXIT work` leaves it early.
- * It is sent as one statement, so its locks are held for one round trip, that of the commit.
+ * Runs PL/pgSQL in a separate transaction while holding the migration lock. Use `EXIT work` to return early. The block is sent as
+ * a single statement, so its locks are only held across one round trip, for the commit.
  */
 export async function runBlock(takeover: Takeover, name: string, body: string): Promise<void> {
   const helpers = body.includes('CALL takeover_') ? executeFile(takeover, 'helpers') : ''

@@ -3,8 +3,8 @@ import { single, text } from '../../shared/row.js'
 import { executeFile, progressTable, readStatements, runBlock, type Takeover } from './sql-files.js'
 
 /**
- * One transaction of a takeover, which also records the progress. A file that leaves `resume_at` set has more to do: the
- * transaction commits there, and the step runs again.
+ * A takeover step, which runs and records its progress in one transaction. If a file leaves `resume_at` set, the transaction
+ * commits at that point and the step runs again.
  */
 export interface Step {
   readonly name: string
@@ -20,7 +20,7 @@ export interface Progress {
 
 const UNDEFINED_TABLE = '42P01'
 
-/** Returns null if the takeover has not begun, or is finished. */
+/** Returns null if the takeover hasn't started or is already finished. */
 export async function readProgress(takeover: Takeover): Promise<Progress | null> {
   const { context } = takeover
   try {
@@ -34,8 +34,8 @@ export async function readProgress(takeover: Takeover): Promise<Progress | null>
 }
 
 /**
- * Begins or resumes a takeover, and runs it to its end. Each transaction checks that its step is still the current one, so
- * a lost reply or a second migrator repeats nothing.
+ * Starts or resumes a takeover and runs it to completion. Each transaction checks that its step is still current, so a lost
+ * response or a concurrent migrator can't repeat any work.
  */
 export async function runSteps(takeover: Takeover, steps: readonly [Step, ...Step[]]): Promise<void> {
   const { context, oldSchema, table } = takeover

@@ -1,15 +1,15 @@
-// Gives a value the type of a service's column, and converts the columns of a key to text and back.
+// Casts values to a service's column types and converts key columns to and from text.
 import type { AdoptionEngine, SourceColumn } from '../../shared/adoption-port.js'
 import { quoteName } from './values.js'
 
 export const asColumn: AdoptionEngine['asColumn'] = ({ collation }, sql) =>
   collation === null ? `(${sql})` : `CONVERT((${sql}) USING ${collation.split('_')[0]}) COLLATE ${collation}`
 
-/** The default is left out, because our SQL mode may refuse it, as it does the zero date. */
+/** Omits the default because our SQL mode may reject it, for example if it's a zero date. */
 export const columnDefinition = ({ name, type, collation, isNullable }: SourceColumn): string =>
   `${quoteName(name)} ${type}${collation === null ? '' : ` COLLATE ${collation}`} ${isNullable ? 'NULL' : 'NOT NULL'}`
 
-/** The text of a FLOAT has only six digits, which would not find the row again. */
+/** Casts FLOAT to DOUBLE first. A FLOAT prints with only six digits, which isn't precise enough to find the row again. */
 export function encodeKey({ name, kind, type }: SourceColumn): string {
   if (kind === 'binary') return `HEX(${quoteName(name)})`
   return `CAST(${type.startsWith('float') ? `CAST(${quoteName(name)} AS DOUBLE)` : quoteName(name)} AS CHAR)`

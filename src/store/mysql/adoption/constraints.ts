@@ -1,12 +1,12 @@
-// Reads what a row of a service's table must satisfy from SHOW CREATE TABLE, because `information_schema` garbles strings.
+// Parses a table's constraints from SHOW CREATE TABLE because `information_schema` garbles string literals.
 import type { AdoptionEngine, TableConstraint, TableName } from '../../shared/adoption-port.js'
 import { single, text } from '../../shared/row.js'
 import { quotedTable, quoteName } from './values.js'
 
-/** With `sql_quote_show_create = 0`, a name has quotes only if it needs them. */
+/** With `sql_quote_show_create = 0`, names are only quoted when necessary. */
 const NAME = '(?:`(?:[^`]|``)+`|[\\w$\\u0080-\\uffff]+)'
 const NAMES = `${NAME}(?:, ${NAME})*`
-/** A check that is not enforced ends with a comment, and does not match. */
+/** Deliberately doesn't match unenforced checks, which have a trailing comment. */
 const checkLine = new RegExp(`^CONSTRAINT (${NAME}) CHECK (\\(.+\\)),?$`)
 const foreignKeyLine = new RegExp(
   `^CONSTRAINT (${NAME}) FOREIGN KEY \\((${NAMES})\\) REFERENCES (${NAME}\\.)?(${NAME}) \\((${NAMES})\\)`,
@@ -18,7 +18,7 @@ const token = new RegExp(`${NAME}|'(?:[^'\\\\]|\\\\.)*'|.`, 'g')
 
 const unquoted = (name: string): string => (name.startsWith('`') ? name.slice(1, -1).replaceAll('``', '`') : name)
 
-/** Under ANSI_QUOTES, names have double quotes. `outbox doctor` reads them in the server's own SQL mode. */
+/** Normalizes double-quoted names. `outbox doctor` uses the server's SQL mode, which may include ANSI_QUOTES. */
 const withBackticks = (definition: string): string =>
   definition.replaceAll(/`[^`]*`|'(?:[^'\\]|\\.)*'|"((?:[^"]|"")+)"/g, (whole, name?: string) =>
     name === undefined ? whole : quoteName(name.replaceAll('""', '"')),
@@ -51,7 +51,7 @@ function parseConstraint(table: TableName, line: string): TableConstraint | unde
   return { kind: 'unique key', name: unquoted(key), parts: splitKey(parts), skipsNulls: true, condition: null }
 }
 
-/** Returns each part as an expression. The list ends at a bracket that it did not open. */
+/** Returns each key part as an expression, stopping at the first unmatched closing parenthesis. */
 function splitKey(list: string): readonly string[] {
   const parts = ['']
   let depth = 0

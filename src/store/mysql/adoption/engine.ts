@@ -14,7 +14,7 @@ const ownTable: AdoptionEngine['ownTable'] = (schema, name) => `${quotedSchema(s
 
 const mappedValues = eventFields.map((field) => `mapped.${storedName(field)}`).join(', ')
 
-/** These warnings are about a statement's text, such as `utf8mb3` or `BINARY name`, and not about a row. */
+/** Warnings about deprecated syntax, such as `utf8mb3` or `BINARY name`. They don't indicate a problem with a row. */
 const deprecations: readonly number[] = [1287, 1681, 3719, 3720, 3778]
 
 const resetSettings = `${resetSession}, innodb_lock_wait_timeout = DEFAULT, wait_timeout = DEFAULT`
@@ -30,8 +30,8 @@ export const mysqlAdoption: AdoptionEngine = {
   ownTable,
   now: 'UTC_TIMESTAMP(3)',
 
-  // The isolation level cannot change in the transaction that the connection has begun. At a higher level, reading the table
-  // would lock its gaps against the service's inserts.
+  // Restart the transaction because its isolation level can't change once it's open. At a higher level, reading the table would
+  // take gap locks that block the service's inserts.
   opening: () => [
     'COMMIT',
     `${openSession}, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1`,
@@ -53,7 +53,7 @@ export const mysqlAdoption: AdoptionEngine = {
   readLaterTriggers,
   findMissingPrivileges: () => Promise.resolve([]),
 
-  // The copy of the columns shows a value that does not fit, also when the table is empty. A server may require a key.
+  // Inserting into a copy of the columns detects invalid values even if the table is empty. Some servers require a primary key.
   probeMark(adoption) {
     const probe = ownTable(adoption.schema, 'adoption_probe')
     const constants = adoption.mark.filter(({ columns }) => columns.length === 0)
@@ -73,7 +73,7 @@ WHERE (${condition})
 LIMIT ${maxRows}`,
 
   async requireNoWarning(run) {
-    // SHOW comes first, because any other statement clears the list. The list may be cut short, and the count is not.
+    // Run SHOW first because any other statement clears the warnings. The list can be truncated, but the count is exact.
     const harmless = (await run('SHOW WARNINGS')).filter((row) => deprecations.includes(integer(row, 'Code')))
     if (integer(single(await run('SELECT @@warning_count AS warnings')), 'warnings') <= harmless.length) return
     throw new SqlError('permanent', 'a value could not be converted', { errorName: 'Warning', sqlState: '22000' })
@@ -114,7 +114,7 @@ WHERE ${condition}`,
     `INSERT IGNORE INTO ${table} (${Object.keys(values).join(', ')}) VALUES (${Object.values(values).join(', ')})`,
 
   triggerNames,
-  // InnoDB checks its own timeout only once a second, which would double the wait.
+  // Use MAX_EXECUTION_TIME because InnoDB only checks its lock timeout once per second, which would double the wait.
   lockWriters: (schema, table) => [
     `SELECT /*+ MAX_EXECUTION_TIME(900) */ state
 FROM ${ownTable(schema, 'adoptions')}

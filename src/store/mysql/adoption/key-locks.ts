@@ -1,11 +1,12 @@
-// Takes the locks that a batch's INSERTs would wait for. A batch that holds a key must not wait for another, because InnoDB ends a
-// deadlock by rolling back the smaller transaction. MySQL ignores NOWAIT in a stored function, so `send_row` cannot do this.
+// Acquires the locks for a batch's INSERTs up front. A batch must not wait for one key while holding another because InnoDB
+// resolves deadlocks by rolling back the smaller transaction. `send_row` can't do this since MySQL ignores NOWAIT in stored
+// functions.
 import type { AdoptionEngine } from '../../shared/adoption-port.js'
 import { quotedSchema } from '../sql-name.js'
 
 const asKey = (sql: string): string => `CAST(LEFT(${sql}, 255) AS CHAR(255)) COLLATE utf8mb4_0900_bin`
 
-/** A key that is not in use gets its lock row and its guard row at once, as it does in functions/write/enqueue.sql. */
+/** For a new key, inserts the lock row and guard row together, like functions/write/enqueue.sql. */
 export const lockKeys: AdoptionEngine['lockKeys'] = (schema, rows) => [
   `INSERT INTO ${quotedSchema(schema)}.writer_locks (bucket, kind, lock_key, is_lock)
 SELECT CRC32(wanted.lock_key) % 1024, wanted.kind, wanted.lock_key, halves.is_lock

@@ -1,4 +1,4 @@
-// Reads a service's table and its triggers from the catalogue.
+// Reads a service's table and its triggers from the catalog.
 import { SqlError } from '../../../core/model/errors.js'
 import type { SqlExecutor } from '../../../core/ports/index.js'
 import { triggerPrefix, type AdoptionEngine, type SourceColumn } from '../../shared/adoption-port.js'
@@ -31,7 +31,7 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
   if (row === undefined) return undefined
   const table = { schema: text(row, 'schema_name'), name: text(row, 'name') }
   const { rows } = await executor.execute({ sql: columnsSql, parameters: table, repeatable: true })
-  // A privilege such as SHOW VIEW shows the name of a table, and none of its columns.
+  // Some privileges, such as SHOW VIEW, reveal a table's name but not its columns.
   if (rows.length === 0) return undefined
   const partitions = await executor.execute({ sql: partitionKeysSql, parameters: table, repeatable: true })
   const partitionKeys = partitions.rows.map((partition) => textOrNull(partition, 'expression')).join()
@@ -67,11 +67,11 @@ function obstacleOf(engine: string | null): string | null {
   return engine === 'InnoDB' ? null : `uses the engine ${engine}. It must use InnoDB, which has transactions`
 }
 
-/** Only a table tells the type of an expression. WHERE refuses aggregates. */
+/** Creates a temporary table, which is the only way to get an expression's type. The WHERE clause rejects aggregates. */
 export const readKind: AdoptionEngine['readKind'] = async (run, schema, table, sql) => {
   const probe = `${quotedSchema(schema)}.adoption_probe`
   await run(`DROP TEMPORARY TABLE IF EXISTS ${probe}`)
-  // A server may require a key.
+  // Some servers require a primary key.
   await run(`CREATE TEMPORARY TABLE ${probe} (\`outbox key\` SERIAL PRIMARY KEY)
     SELECT (${sql}) AS value FROM ${quotedTable(table)} WHERE (${sql}) IS NULL LIMIT 0`)
   const type = text(single(await run(`SHOW COLUMNS FROM ${probe} LIKE 'value'`)), 'Type')
@@ -97,7 +97,7 @@ export const readTriggers: AdoptionEngine['readTriggers'] = async (executor) => 
   })
 }
 
-/** Triggers fire in the order of their creation, so only one that was created after the adoption can come later. */
+/** Triggers fire in creation order, so only triggers created after the adoption can fire later than ours. */
 export const readLaterTriggers: AdoptionEngine['readLaterTriggers'] = async (executor, schema, table) => {
   const sql = `SELECT CONVERT(t.trigger_name USING utf8mb4) AS name, CONVERT(t.action_statement USING utf8mb4) AS source
     FROM information_schema.triggers t

@@ -17,7 +17,7 @@ import {
 import { routine } from '../sql-name.js'
 import { asText, quotedTable, quoteName, quoteText } from './values.js'
 
-/** A lock timeout, deadlock, cancellation or time limit is not about the row, and the service must see it. */
+/** Lock timeouts, deadlocks, cancellations and statement timeouts aren't caused by the row, so propagate them to the service. */
 const PASS_ON = 'DECLARE CONTINUE HANDLER FOR 1205, 1213, 1317, 3024, 3572 RESIGNAL;'
 
 const newValue = (column: string): string => `NEW.${quoteName(column)}`
@@ -28,22 +28,22 @@ export const triggerNames: AdoptionEngine['triggerNames'] = ({ schema, table, ma
 }
 
 /**
- * Only a BEFORE trigger sees a row without its mark, so it leaves the result of --where in this variable: `yes`, `no` or `failed`.
- * MySQL runs the AFTER trigger of a row before it begins the next row.
+ * Only a BEFORE trigger sees the unmarked row, so it stores the --where result (`yes`, `no` or `failed`) in this variable. This
+ * is safe because MySQL runs a row's AFTER trigger before processing the next row.
  */
 const choiceVariable = ({ schema, table }: Adoption, revision: string): string =>
   `@${triggerPrefix(schema, table)}${revision}_choice`
 
-/** An expression names columns without NEW, so it reads them from a derived table. */
+/** User expressions refer to columns without the NEW prefix, so expose the columns through a derived table. */
 function fromNewRow(table: TableName, { columns }: Pick<MappedValue, 'columns'>, valueOf = newValue): string {
   if (columns.length === 0) return ''
   return ` FROM (SELECT ${columns.map((name) => `${valueOf(name)} AS ${quoteName(name)}`).join(', ')}) AS ${quoteName(table.name)}`
 }
 
-/** A variable hides a column of the same name from an expression, so its name has a space. */
+/** Variables shadow columns in expressions, so include a space in the name to avoid collisions. */
 const variable = (name: string): string => quoteName(`outbox ${name}`)
 
-/** Each field has a statement of its own, so that one that fails leaves the others intact. */
+/** Evaluates each field in a separate statement so that one failure doesn't affect the other fields. */
 function sendBody(adoption: Adoption, revision: string): string {
   const { schema, table, fields, where } = adoption
   const choice = choiceVariable(adoption, revision)
@@ -88,7 +88,7 @@ END`
   return where ? `IF NOT ${choice} <=> 'no' THEN\n${body};\nEND IF` : body
 }
 
-/** One trigger chooses and marks, so that their order does not depend on which was created first. */
+/** Filters and marks in a single trigger so that the order doesn't depend on which trigger was created first. */
 function whereBody(adoption: Adoption, where: MappedValue, revision: string): string {
   const choice = choiceVariable(adoption, revision)
   const marking = `IF ${choice} = 'yes' THEN\n${markBody(adoption, revision)};\n  END IF;`
@@ -103,7 +103,7 @@ function whereBody(adoption: Adoption, where: MappedValue, revision: string): st
 END`
 }
 
-/** A row that cannot be marked stays as it was written. A failed assignment would change it, so variables get the values first. */
+/** A row that can't be marked must be stored unchanged. A failed assignment would modify it, so compute into variables first. */
 function markBody({ schema, table, mark, generated, markConstraints }: Adoption, revision: string): string {
   const computed = [...mark, ...generated]
   const declarations = computed.map(({ target: { type, collation } }, index) => {

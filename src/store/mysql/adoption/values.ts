@@ -1,11 +1,11 @@
-// Quotes names and texts, and converts a service's values to the text that our routines take.
+// Quotes identifiers and strings, and converts a service's values to the text format that our routines expect.
 import type { EventField, TableName, ValueKind } from '../../shared/adoption-port.js'
 
 export const quoteName = (name: string): string => `\`${name.replaceAll('`', '``')}\``
 
 export const quotedTable = ({ schema, name }: TableName): string => `${quoteName(schema)}.${quoteName(name)}`
 
-/** Every session of an adoption sets an SQL mode with backslash escapes. */
+/** Assumes backslash escapes, which every adoption session enables through its SQL mode. */
 export const quoteText = (text: string): string => `'${text.replaceAll(/['\\]/g, '$&$&')}'`
 
 export function kindOf(type: string): ValueKind {
@@ -21,12 +21,13 @@ export function asText(field: EventField, kind: ValueKind, sql: string): string 
   const text = `CONVERT(${convert(field, kind, value)} USING utf8mb4)`
   // PHP encodes an empty map as an array.
   if (field === 'headers') return `NULLIF(${text}, '[]')`
-  // A null payload is how Debezium's users ask for a tombstone. A failed conversion gives NULL too, and must not become one.
+  // Debezium users request a tombstone with a null payload. A failed conversion also returns NULL but must not become a
+  // tombstone.
   return field === 'payload' ? `IF(${value} IS NULL, 'null', ${text})` : text
 }
 
 function convert(field: EventField, kind: ValueKind, value: string): string {
-  // A TIMESTAMP is shown in the session's zone.
+  // Convert to UTC because TIMESTAMP values are displayed in the session time zone.
   if (kind === 'instant') return `TIMESTAMP '1970-01-01 00:00:00' + INTERVAL UNIX_TIMESTAMP(${value}) * 1000000 MICROSECOND`
   if (kind !== 'binary') return value
   if (field === 'payload') return `CONCAT('{"base64":"', REPLACE(TO_BASE64(${value}), '\\n', ''), '"}')`

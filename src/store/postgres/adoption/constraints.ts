@@ -1,4 +1,4 @@
-// Reads from the catalogue what a row of a service's table must satisfy.
+// Reads the constraints and policies on a service's table from the catalog.
 import type { AdoptionEngine, TableConstraint, TableName } from '../../shared/adoption-port.js'
 import { boolean, text, textOrNull } from '../../shared/row.js'
 import { quotedTable, quoteText } from './values.js'
@@ -10,7 +10,7 @@ const columnsOf = (table: string, numbers: string, prefix = "''"): string => `AR
       ORDER BY k.position
     )`
 
-/** A partition may have constraints of its own, besides the copies that it inherits. */
+/** Includes partitions because they can define constraints in addition to the inherited ones. */
 const withTables = (
   table: TableName,
 ): string => `WITH adopted AS (SELECT CAST(${quoteText(quotedTable(table))} AS regclass) AS relid),
@@ -27,7 +27,7 @@ const notNullsOfPartitions = `SELECT DISTINCT 'check', own.attname || ' IS NOT N
   JOIN pg_attribute parent ON parent.attrelid = (TABLE adopted) AND parent.attname = own.attname
   WHERE own.attrelid IN (TABLE tables) AND own.attnotnull AND NOT parent.attnotnull`
 
-/** With IN, PostgreSQL would read the whole of the other table for each row. */
+/** Uses EXISTS because IN would make PostgreSQL scan the referenced table for every row. */
 const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('conrelid', 'conkey')}) AS text),
     confmatchtype <> 'f' OR cardinality(conkey) = 1,
     format(
@@ -41,7 +41,7 @@ const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('co
   WHERE conrelid IN (TABLE tables) AND contype = 'f'
     AND conparentid NOT IN (SELECT oid FROM pg_constraint WHERE conrelid IN (TABLE tables))`
 
-/** An index whose build has failed may lack any row, so it gets a condition that proves nothing. */
+/** An index left invalid by a failed build can be missing any row, so give it a condition that guarantees nothing. */
 const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' ELSE 'unique key' END, c.relname,
     (SELECT CAST(json_agg(pg_get_indexdef(c.oid, n, false) ORDER BY n) AS text) FROM generate_series(1, i.indnkeyatts) n),
     strpos(pg_get_indexdef(c.oid), ' NULLS NOT DISTINCT') = 0,
@@ -56,7 +56,7 @@ const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' E
   WHERE i.indrelid IN (TABLE tables) AND (i.indisunique OR i.indisexclusion)
     AND (i.indrelid = (TABLE adopted) OR NOT c.relispartition)`
 
-/** An INSERT that returns its row must also pass the policies for SELECT. */
+/** INSERT ... RETURNING must also pass the SELECT policies. */
 const clauses = `SELECT polname, polpermissive, polroles, command,
       format(
         'row_security_active(%L) AND (%s)',
@@ -70,7 +70,7 @@ const clauses = `SELECT polname, polpermissive, polroles, command,
     FROM pg_policy, LATERAL (VALUES ('a', COALESCE(polwithcheck, polqual)), ('r', polqual)) AS clauses (command, clause)
     WHERE polrelid = (TABLE adopted) AND CAST(polcmd AS text) IN ('*', command) AND clause IS NOT NULL`
 
-/** Of the permissive policies that apply to a role, a row must pass only one. */
+/** A row only needs to pass one of the permissive policies that apply to a role. */
 const policies = `(WITH clauses AS (${clauses})
   SELECT 'policy', polname, '[]', false,
     '(' || string_agg(format('(NOT (%s) OR %s)', applies, passes_one), ' AND ' ORDER BY command) || ')', NULL

@@ -14,7 +14,7 @@ const assignments = ({ mark }: Adoption): string =>
   mark.map(({ target, sql }) => `${quotedIdentifier(target.name)} = (${sql})`).join(', ')
 
 const settings: Readonly<Record<string, string>> = {
-  // Autovacuum gives way after one second, so the wait must be longer than that.
+  // Autovacuum is canceled after blocking a lock for one second, so wait longer than that.
   lock_timeout: '1200ms',
   statement_timeout: '0',
   idle_in_transaction_session_timeout: '0',
@@ -55,7 +55,7 @@ export const postgresAdoption: AdoptionEngine = {
   readLaterTriggers,
   findMissingPrivileges,
   probeMark: () => [],
-  // An array makes PostgreSQL fetch the rows by their places, which each partition numbers anew. A rule on the table forbids WITH.
+  // The array forces a lookup by ctid, which is only unique within a partition. WITH isn't allowed if the table has a rule.
   markSomeRows(adoption, condition, maxRows) {
     const sample = `FROM ${quotedTable(adoption.table)} WHERE (${condition}) LIMIT ${maxRows}`
     return `UPDATE ${quotedTable(adoption.table)}
@@ -66,7 +66,7 @@ WHERE ctid = ANY (ARRAY(SELECT ctid ${sample}))
 
   asText,
   digest: (sql) => `encode(sha256(convert_to(${sql}, getdatabaseencoding())), 'hex')`,
-  // A time without an offset is in UTC, whatever the session's zone.
+  // Treat timestamps without an offset as UTC, regardless of the session time zone.
   secondsAhead: (_schema, sql) => `extract(epoch FROM CASE
     WHEN ${sql} ~ ':[0-9.]+ *[-+A-Za-z]' THEN CAST(${sql} AS timestamptz)
     ELSE CAST(${sql} AS timestamp) AT TIME ZONE 'UTC'
@@ -86,7 +86,7 @@ WHERE ctid = ANY (ARRAY(SELECT ctid ${sample}))
     key
       .map(({ name, type }, index) => `${quotedIdentifier(name)} = CAST(CAST(${encoded} AS json) ->> ${index} AS ${type})`)
       .join(' AND '),
-  // The rows of one transaction share a time, and usually lie in the order of their inserts.
+  // Rows from one transaction share a timestamp, but their physical order usually matches the insertion order.
   tieBreaker: () => 'tableoid, ctid',
   markRows: (adoption, listed, condition) => `UPDATE ${quotedTable(adoption.table)}
 SET ${assignments(adoption)}
@@ -98,7 +98,7 @@ WHERE ${condition}`,
     `INSERT INTO ${table} (${Object.keys(values).join(', ')}) VALUES (${Object.values(values).join(', ')}) ON CONFLICT DO NOTHING`,
 
   triggerNames,
-  // The lock timeout starts anew for each partition, and the statement timeout does not.
+  // Use a statement timeout because the lock timeout resets for each partition.
   lockWriters: (_schema, table) => [
     "SET LOCAL statement_timeout = '1300ms'",
     `LOCK TABLE ${quotedTable(table)} IN SHARE ROW EXCLUSIVE MODE`,

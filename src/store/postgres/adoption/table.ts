@@ -1,4 +1,4 @@
-// Reads a service's table, its triggers and the user's privileges from the catalogue.
+// Reads a service's table, its triggers and the user's privileges from the catalog.
 import { triggerPrefix, type AdoptionEngine, type SourceColumn } from '../../shared/adoption-port.js'
 import { boolean, single, text, textOrNull } from '../../shared/row.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
@@ -34,7 +34,7 @@ const tableSql = `SELECT CAST(n.nspname AS text) AS schema_name, CAST(c.relname 
   WHERE c.relname = :name
     AND CASE WHEN :schema = '' THEN pg_table_is_visible(c.oid) ELSE n.nspname = :schema END`
 
-/** A partition key has an internal dependency on its table, also inside an expression. */
+/** Detects partition key columns by their internal dependency on the table, which also covers columns used in expressions. */
 const columnsSql = `SELECT CAST(a.attname AS text) AS name, format_type(a.atttypid, a.atttypmod) AS type,
     (
       WITH RECURSIVE chain (oid, base) AS (
@@ -85,13 +85,13 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
   }
 }
 
-/** COALESCE gives the base type of a domain, and WHERE refuses aggregates and functions that return sets. */
+/** COALESCE resolves a domain to its base type. The WHERE clause rejects aggregates and set-returning functions. */
 export const readKind: AdoptionEngine['readKind'] = async (run, _schema, table, sql) => {
   const value = `SELECT COALESCE((${sql}), NULL) FROM ${quotedTable(table)} WHERE (${sql}) IS NULL LIMIT 0`
   return kindOf(text(single(await run(`SELECT CAST(pg_typeof((${value})) AS text) AS type`)), 'type'))
 }
 
-/** A trigger counts as enabled only if it is so on every partition. */
+/** A trigger is only considered enabled if it's enabled on every partition. */
 const triggersSql = `SELECT CAST(t.tgname AS text) AS name, CAST(n.nspname AS text) AS schema_name,
     CAST(c.relname AS text) AS table_name,
     t.tgenabled IN ('O', 'A') AND NOT EXISTS (
@@ -113,7 +113,7 @@ export const readTriggers: AdoptionEngine['readTriggers'] = async (executor) => 
   }))
 }
 
-/** Triggers fire in the order of their names. The bits of 7 in `tgtype` mean ROW, BEFORE and INSERT. */
+/** Triggers fire in name order. The `tgtype` mask 7 means ROW, BEFORE and INSERT. */
 export const readLaterTriggers: AdoptionEngine['readLaterTriggers'] = async (executor, schema, table) => {
   const sql = `SELECT DISTINCT CAST(t.tgname AS text) AS name, p.prosrc || ' ' || pg_get_triggerdef(t.oid) AS source
     FROM pg_trigger t

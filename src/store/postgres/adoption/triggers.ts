@@ -1,5 +1,5 @@
-// Generates the triggers on an adopted table. The generated functions run with the privileges of the service, and name nothing in
-// the outbox's schema. They leave the mapped row in a setting for functions/adoption/forward_row.sql, the next trigger.
+// Generates the triggers on an adopted table. The generated functions run with the service's privileges and don't reference the
+// outbox schema. They pass the mapped row to the next trigger, functions/adoption/forward_row.sql, through a setting.
 import {
   ALSO_FAILED,
   MAPPING_FAILED,
@@ -19,7 +19,7 @@ import {
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
 import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 
-/** These errors are not about the row, and the service must see them. */
+/** These errors aren't caused by the row, so propagate them to the service. */
 const PASS_ON = 'WHEN transaction_rollback OR lock_not_available OR insufficient_resources OR operator_intervention THEN RAISE;'
 
 /** PostgreSQL fires triggers in the order of their names. */
@@ -40,14 +40,14 @@ export const triggerNames: AdoptionEngine['triggerNames'] = (adoption) => {
 }
 
 /**
- * Only a BEFORE trigger sees a row without its mark, so it leaves the result of --where in a setting: `yes`, `no` or `failed`.
- * AFTER triggers run when the statement ends, but their WHEN clauses are tested as each row is stored, so these read the setting.
- * Its name has the depth, because another trigger may insert into the table in between.
+ * Only a BEFORE trigger sees the unmarked row, so it stores the --where result (`yes`, `no` or `failed`) in a setting. AFTER
+ * triggers only run at the end of the statement, so we read the setting in their WHEN clauses, which are evaluated as each row is
+ * stored. The name includes the trigger depth because another trigger may insert into the table in between.
  */
 const choiceSetting = ({ schema, table }: Adoption, place: 'function' | 'clause'): string =>
   `'outbox.${namesOf(schema, table).where}_' || (pg_trigger_depth()${place === 'function' ? ' - 1' : ''})`
 
-/** If the trigger that chooses is disabled, every row is sent. */
+/** If the --where trigger is disabled, every row is sent. */
 const choiceIn = (adoption: Adoption, place: 'function' | 'clause'): string =>
   `COALESCE(current_setting(${choiceSetting(adoption, place)}, true), '')`
 
@@ -66,13 +66,13 @@ ${body}
 ${quote}`
 }
 
-/** A session's plan reads a dropped column of `NEW.*` as null. This statement fails instead. */
+/** Returns a statement that fails if a column was dropped. A cached plan for `NEW.*` would silently read it as null. */
 function requireColumns(values: readonly MappedValue[]): string {
   const columns = [...new Set(values.flatMap((value) => value.columns))].map((name) => `NEW.${quotedIdentifier(name)}`)
   return `outbox_text := num_nulls(${['0', ...columns].join(', ')});`
 }
 
-/** The trigger for rows whose --where failed passes an argument. */
+/** The trigger passes an argument if --where raised an error for the row. */
 const REFUSE_UNCHOSEN = `
   IF TG_NARGS > 0 THEN
     outbox_fields := CAST(outbox_fields AS jsonb) || jsonb_build_object(
@@ -83,8 +83,8 @@ const REFUSE_UNCHOSEN = `
 `
 
 /**
- * The blocks that catch errors write nothing, so their subtransactions get no ids. The second attempt finds the fields at fault. It
- * plans each expression anew, which also serves a session whose plan is older than a column's type.
+ * The exception blocks don't write anything, so their subtransactions don't consume IDs. If the mapping fails, a second attempt
+ * identifies the failing fields. It replans each expression, which also handles cached plans that predate a column type change.
  */
 export function mapFunction(adoption: Adoption, state: 'moving' | 'forwarding'): string {
   const { schema, table, fields } = adoption
@@ -140,7 +140,7 @@ END`
   return triggerFunction(adoption, namesOf(schema, table).map, body)
 }
 
-/** The second attempt serves a session whose plan is older than a column's type. */
+/** The second attempt handles cached plans that predate a column type change. */
 function whereFunction(adoption: Adoption, where: MappedValue): string {
   const { schema, table } = adoption
   const select = (row: string): string =>
@@ -214,14 +214,14 @@ export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isB
   const generated = functions.map((name) => `${own(name)}()`).join(', ')
   const find = (name: string): InstalledTrigger | undefined =>
     installed.find((one) => one.name === name && sourceOf(one.table) === sourceOf(table))
-  // A WHEN clause that is left from an earlier --where is true for every row, so only a first one replaces the triggers.
+  // A WHEN clause left over from an earlier --where is always true, so only adding a --where requires replacing the triggers.
   const gainsWhere = where !== undefined && find(names.where) === undefined
   const trigger = (name: string, time: string, call: string, choice?: string): readonly string[] => {
     const existing = find(name)
     if (existing?.isEnabled === true && !gainsWhere) return []
     const when = where && choice !== undefined ? `WHEN (${choiceIn(adoption, 'clause')} ${choice}) ` : ''
     const create = `CREATE TRIGGER ${name} ${time} INSERT ON ${quotedTable(table)} FOR EACH ROW ${when}EXECUTE FUNCTION ${call}`
-    // Before version 15, ENABLE TRIGGER does not reach the partitions.
+    // Recreate the trigger because ENABLE TRIGGER doesn't apply to partitions before PostgreSQL 15.
     return existing === undefined ? [create] : [dropTrigger(existing), create]
   }
   return [
@@ -229,7 +229,7 @@ export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isB
     ...(isMarked ? [markFunction(adoption)] : []),
     ...(where ? [whereFunction(adoption, where)] : []),
     `REVOKE ALL ON FUNCTION ${generated} FROM PUBLIC`,
-    // Whoever adds a partition creates its triggers, and so needs this privilege.
+    // Adding a partition also creates its triggers, so the table owner needs this privilege.
     ...(table.partitionOwner === null
       ? []
       : [`GRANT EXECUTE ON FUNCTION ${generated}, ${own('forward_row')}() TO ${quotedIdentifier(table.partitionOwner)}`]),

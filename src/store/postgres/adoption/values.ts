@@ -1,13 +1,13 @@
-// Quotes names and texts, and converts a service's values to the text that our functions take.
+// Quotes identifiers and strings, and converts a service's values to the text format that our functions expect.
 import type { EventField, TableName, ValueKind } from '../../shared/adoption-port.js'
 import { quotedIdentifier } from '../sql-name.js'
 
 export const quotedTable = ({ schema, name }: TableName): string => `${quotedIdentifier(schema)}.${quotedIdentifier(name)}`
 
-/** The result means the same whatever `standard_conforming_strings` says. */
+/** Quotes a string safely regardless of `standard_conforming_strings`. */
 export const quoteText = (text: string): string => `${text.includes('\\') ? 'E' : ''}'${text.replaceAll(/['\\]/g, '$&$&')}'`
 
-/** With other values, a float is rounded when it becomes text, and a backslash in a user's SQL begins an escape. */
+/** Prevents floats from being rounded when cast to text, and backslashes in user SQL from being treated as escapes. */
 export const exactSettings: Readonly<Record<string, string>> = { extra_float_digits: '1', standard_conforming_strings: 'on' }
 
 export function kindOf(type: string): ValueKind {
@@ -22,11 +22,11 @@ export function asText(field: EventField, kind: ValueKind, sql: string): string 
   const text = convert(field, kind, `(${sql})`)
   // PHP encodes an empty map as an array.
   if (field === 'headers') return `NULLIF(${text}, '[]')`
-  // A null payload is how Debezium's users ask for a tombstone.
+  // Debezium users request a tombstone with a null payload.
   return field === 'payload' ? `COALESCE(${text}, 'null')` : text
 }
 
-/** No result depends on the session's time zone or date style. */
+/** The result is independent of the session's time zone and date style. */
 function convert(field: EventField, kind: ValueKind, value: string): string {
   if (kind === 'instant') return `(to_json(${value} AT TIME ZONE 'UTC') #>> '{}')`
   if (kind === 'time') return `(to_json(${value}) #>> '{}')`
