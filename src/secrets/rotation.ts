@@ -144,8 +144,8 @@ async function createNext(
     if (previous?.login.username === next.username)
       throw new OutboxError(
         'RotatedTooSoon',
-        `the password of the ${role}'s database user was rotated less than ${MINUTES_BETWEEN} minutes ago, and the Data API may still ` +
-          `use the previous one: rotate ${SecretId} again in ${minutesLeft} min, or let Secrets Manager try again by itself`,
+        `the password for the ${role}'s database user was rotated less than ${MINUTES_BETWEEN} minutes ago, and the Data API may still ` +
+          `use the previous one: rotate ${SecretId} again in ${minutesLeft} min, or wait for Secrets Manager to retry automatically`,
       )
   }
   const SecretString = JSON.stringify(next)
@@ -165,6 +165,6 @@ function roleOf({ SecretId }: RotationStep, secrets: UserSecrets): UserRole {
   const known = Object.values(secrets).join(', ')
   throw new ConfigurationError(
     'SecretId',
-    `SecretId is "${SecretId}", which is not a database user's secret of this outbox; allowed: ${known || 'none'}`,
+    `SecretId is "${SecretId}", which is not one of this outbox's database user secrets; allowed: ${known || 'none'}`,
   )
 }

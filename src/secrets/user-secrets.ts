@@ -85,8 +85,8 @@ export async function readLogin(
   const answer = await readVersion(client, role, arn, version)
   const login = parseLogin(answer.SecretString ?? '')
   if (login === undefined || !isPlainPassword(login.password)) {
-    const wanted = 'JSON with "username", and "password" of printable ASCII characters'
-    throw new OutboxError('SecretInvalid', `the secret of the ${role}'s database user is not ${wanted}: ${arn}`)
+    const wanted = 'JSON with a "username" and a printable ASCII "password"'
+    throw new OutboxError('SecretInvalid', `the secret for the ${role}'s database user is not ${wanted}: ${arn}`)
   }
   return { login, versionId: answer.VersionId ?? '', createdMs: answer.CreatedDate?.getTime() ?? 0 }
 }
@@ -101,7 +101,7 @@ function readVersion(
     const { name, message } = cause as Error
     throw new OutboxError(
       'SecretUnreadable',
-      `the secret of the ${role}'s database user cannot be read: ${arn}: ${name}: ${message}`,
+      `the secret for the ${role}'s database user cannot be read: ${arn}: ${name}: ${message}`,
       {
         cause,
       },
@@ -120,7 +120,7 @@ export function unwritable(role: string, arn: string, cause: unknown): never {
   const { name, message } = cause as Error
   throw new OutboxError(
     'SecretUnwritable',
-    `the secret of the ${role}'s database user cannot be changed: ${arn}: ${name}: ${message}`,
+    `the secret for the ${role}'s database user cannot be changed: ${arn}: ${name}: ${message}`,
     { cause },
   )
 }

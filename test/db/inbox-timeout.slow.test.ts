@@ -261,13 +261,13 @@ describe('the time limit', () => {
       await resumed.opened
       await place(5)
     }
-    await expect(newInbox().handle('hidden', late, { context, redelivered: false })).rejects.toThrow('time ran out')
+    await expect(newInbox().handle('hidden', late, { context, redelivered: false })).rejects.toThrow('ran out of time')
 
     const next = newInbox().handle('hidden', effect, { context })
     expire()
     expect(await Promise.race([next.catch(() => 'failed'), sleep(400, 'waiting')])).toBe('waiting')
     resumed.open()
-    await expect(next).rejects.toThrow('time ran out')
+    await expect(next).rejects.toThrow('ran out of time')
     expect(await newInbox().handle('hidden', () => place(6, tx))).toMatchObject({ handled: true })
     expect(await database.query('SELECT id FROM orders WHERE id IN (4, 5, 6)')).toEqual([
       { id: expect.toBeOneOf([6, '6']) as unknown },
@@ -284,7 +284,7 @@ describe('the time limit', () => {
     const { context, expire } = invocation({ graceMs: 1 })
     const slow = inbox.handle('slow begin', effect, { context })
     expire()
-    await expect(slow).rejects.toThrow('time ran out')
+    await expect(slow).rejects.toThrow('ran out of time')
     const next = inbox.handle('slow begin', effect)
     setImmediate(begun.open)
     expect([await next, sent.slice(0, 3)]).toMatchObject([{ handled: true }, ['BEGIN', 'ROLLBACK', 'BEGIN']])

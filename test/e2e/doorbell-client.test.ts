@@ -73,7 +73,7 @@ describe('the doorbell', () => {
     await timeOut(doorbell.ring(), laterTimeout)
     await new Promise(setImmediate)
     expect(warnings).toEqual([
-      'The relay was not woken: Lambda did not answer within 2000 ms. Events wait for the next scheduled run of the relay',
+      'Could not invoke the relay: Lambda did not respond within 2000 ms. Events wait for the next scheduled run of the relay',
     ])
   })
 
@@ -165,7 +165,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     const tx = { query: () => Promise.resolve({ rows: [{ version: '8.4.0' }] }) }
     for (const eventType of ['A', 'B']) await createOutbox().write(tx, [{ eventType, payload: {} }])
     await new Promise(setImmediate)
-    expect(warnings).toEqual(Array(expected).fill(expect.stringContaining('this database client does not ring the relay')))
+    expect(warnings).toEqual(Array(expected).fill(expect.stringContaining('this database client does not invoke the relay')))
   })
 })
 

@@ -151,7 +151,7 @@ describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
     expect(await committing).toHaveLength(1)
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining('Function not found: nobody'), 'DoorbellWarning'],
-      [expect.stringContaining('did not answer within 3000 ms'), 'DoorbellWarning'],
+      [expect.stringContaining('did not respond within 3000 ms'), 'DoorbellWarning'],
     ])
   })
 })

@@ -84,9 +84,11 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     await rotate('outbox/cleanup')
     const before = await current('outbox/cleanup')
     const { VersionId } = await secrets.send(new RotateSecretCommand({ SecretId: 'outbox/cleanup' }))
-    const refusal = "the password of the cleanup's database user was rotated less than 10 minutes ago"
+    const refusal = "the password for the cleanup's database user was rotated less than 10 minutes ago"
     await expect.poll(() => lines.filter((line) => line.includes(refusal)), bound).not.toEqual([])
-    expect(lines.join('\n')).toMatch(/secret:outbox\/cleanup-\w+ again in 10 min, or let Secrets Manager try again by itself/)
+    expect(lines.join('\n')).toMatch(
+      /secret:outbox\/cleanup-\w+ again in 10 min, or wait for Secrets Manager to retry automatically/,
+    )
     const { VersionIdsToStages } = await secrets.send(new DescribeSecretCommand({ SecretId: 'outbox/cleanup' }))
     expect(VersionIdsToStages?.[VersionId!]).toEqual(['AWSPENDING'])
     expect(await current('outbox/cleanup')).toEqual(before)
@@ -147,7 +149,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     const step = { Step: 'setSecret', SecretId: stack.description.secretArn, ClientRequestToken: 'x'.repeat(32) }
     const { error } = await stack.invoke('migrate', step)
     expect(error?.message).toContain(
-      `SecretId is "${stack.description.secretArn}", which is not a database user's secret of this outbox; allowed:`,
+      `SecretId is "${stack.description.secretArn}", which is not one of this outbox's database user secrets; allowed:`,
     )
   })
 })

@@ -137,14 +137,20 @@ describe('outbox run', () => {
     const { hook } = rig.config.destinations
     await writeFile(`${rig.file}.renamed`, JSON.stringify({ ...rig.config, destinations: { renamed: hook } }))
     const runRenamed = () => outbox('run', '--once', '--config', `${rig.file}.renamed`)
-    expect(await runRenamed()).toMatchObject({ code: 1, err: expect.stringContaining('no destination of this file') as string })
+    expect(await runRenamed()).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('none of the destinations in this file') as string,
+    })
     await database.query(insertEvents([1]))
     expect((await runRenamed()).err).toContain('(0 failed, 1 waiting)')
   })
 
   it('--once exits with 1 if an event is in no queue', async () => {
     await database.query(`${insertEvents([1])}; DELETE FROM outbox.queue`)
-    expect(await command('--once')).toMatchObject({ code: 1, err: expect.stringContaining('events are in no queue') as string })
+    expect(await command('--once')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('events are not in any queue') as string,
+    })
   })
 
   it('exits with 4 before the migration', async () => {

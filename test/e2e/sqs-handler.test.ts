@@ -156,7 +156,7 @@ describe('a message that fails', () => {
       expect.stringMatching(
         /^Event e1 \(Reserved\) was not handled and will be redelivered: error 23505 \(its message .*\)\n +at /,
       ),
-      `Message ${second!.messageId} was not handled and will be redelivered: InvalidEventError: the message is not an outbox event: it has no JSON`,
+      `Message ${second!.messageId} was not handled and will be redelivered: InvalidEventError: the message is not an outbox event: it has a body that is not valid JSON`,
     ])
     expect(lines.join()).not.toContain('secret')
 
@@ -245,7 +245,7 @@ describe('choosing a handler', () => {
   }
 
   it('fails a message whose handler is registered under a misspelt type', async () => {
-    const reason: unknown = expect.stringContaining('the handler of Reserved is registered as "Reservd"')
+    const reason: unknown = expect.stringContaining('the handler for Reserved is registered as "Reservd"')
     const bodies = [cloudEvent('a', 'Reserved'), cloudEvent('b', 'Other')]
     expect(await failuresOf({ Reservd: reserve }, ...bodies)).toEqual([reason])
     expect(await failuresOf({ Reservd: reserve, '*': addAs('any') }, ...bodies)).toEqual([reason])
@@ -278,7 +278,7 @@ describe('choosing a handler', () => {
   it('refuses a list with a repeated version or a handler without a type', () => {
     expect(() => sqsHandler(inbox, [reserve, reserve])).toThrow('two entries for Reserved version 1')
     // @ts-expect-error a plain function does not know its event type
-    expect(() => sqsHandler(inbox, [reserve, addAs('any')])).toThrow('handlers[1] (function) names no event type')
+    expect(() => sqsHandler(inbox, [reserve, addAs('any')])).toThrow('handlers[1] (function) has no event type')
   })
 
   it('infers the types of handlers in a list', async () => {

@@ -147,7 +147,7 @@ describe.each([postgres, mysql])('$engine', (server) => {
   test.each(['wrong-s3cret', ''])('reports the password "%s" after one attempt, without printing it', async (wrong) => {
     const { database, proxy } = await openThroughProxy(changeUrl(urlOf(server), { password: wrong }))
     const error = await errorOf(run(database, 'SELECT 1'))
-    expect(error.message).toContain('check user and password in the database URL')
+    expect(error.message).toContain('check the username and password in the database URL')
     expect(inspect(error)).not.toContain('s3cret')
     expect(proxy.accepted()).toBe(1)
   })

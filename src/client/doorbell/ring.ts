@@ -24,7 +24,7 @@ export async function loadLambdaSdk(): Promise<LambdaSdk> {
     const { InvokeCommand, LambdaClient } = await import('@aws-sdk/client-lambda')
     return { InvokeCommand, LambdaClient }
   } catch (error) {
-    return explainMissingPackage('A ring', '@aws-sdk/client-lambda')(error)
+    return explainMissingPackage('Invoking the relay', '@aws-sdk/client-lambda')(error)
   }
 }
 
@@ -52,7 +52,7 @@ export function createRing(loading: Promise<LambdaSdk>, region?: string, maxAtte
     // The SDK ignores the abort signal until it has credentials and a connection.
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
-        reject(new Error(`Lambda did not answer within ${timeoutMs} ms`))
+        reject(new Error(`Lambda did not respond within ${timeoutMs} ms`))
         giveUp.abort()
       }, timeoutMs)
     })
@@ -123,7 +123,7 @@ function briefRing(functionName: string | undefined, loading: Promise<LambdaSdk>
 
 function warnOfFailure(reason: string): void {
   process.emitWarning(
-    `The relay was not woken: ${reason}. Events wait for the next scheduled run of the relay`,
+    `Could not invoke the relay: ${reason}. Events wait for the next scheduled run of the relay`,
     'DoorbellWarning',
   )
 }

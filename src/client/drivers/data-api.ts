@@ -36,7 +36,7 @@ const records = processWide('data-api-records', () => new WeakMap<DataApiTransac
 const driver: Driver<DataApiTransaction> = {
   engineOf: (tx) => {
     if (!hasTransactionId(tx))
-      throw noTransaction('pass the tx of database.transaction(async (tx) => ...), or database.joinTransaction(transactionId)')
+      throw noTransaction('pass the tx from database.transaction(async (tx) => ...), or database.joinTransaction(transactionId)')
     return nameOfEngine(tx)
   },
   run: async (tx, statement) => {
@@ -44,7 +44,7 @@ const driver: Driver<DataApiTransaction> = {
     if (bytes > maxParametersBytes)
       throw new InvalidEventError(
         'events',
-        `the events make a request of ${bytes} bytes, and the RDS Data API takes ${maxParametersBytes}: write fewer at once`,
+        `the request is ${bytes} bytes, which exceeds the RDS Data API limit of ${maxParametersBytes}: write fewer events per call`,
       )
     return (await tx.execute(statement)).rows
   },

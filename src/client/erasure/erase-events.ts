@@ -39,7 +39,7 @@ export async function eraseWith(run: Run, engine: EngineName, options: EraseOpti
   checkSelector(selector)
   for (const [name, value] of Object.entries<unknown>({ actor, reason })) {
     if (typeof value !== 'string' || value.trim() === '')
-      throw new ConfigurationError(name, `${name} must be a text, for the audit log`)
+      throw new ConfigurationError(name, `${name} must be a non-empty string because it is recorded in the audit log`)
   }
   const erasure = { selector, actor, reason, request: crypto.randomUUID() }
   for (;;) {
@@ -61,7 +61,9 @@ function explainMissingRoutine(schema: string): (error: unknown) => never {
     // pg, mysql2 and SqlError each have their own name for the code.
     const { code, errno, errorNumber, sqlState } = (error ?? {}) as Readonly<Record<string, unknown>>
     if (!missingRoutineCodes.includes(errno ?? errorNumber ?? sqlState ?? code)) throw error
-    const fix = 'run "outbox migrate", and grant the user outbox_eraser'
-    throw new SchemaError(`schema "${schema}" has no routine erase that this user may call: ${fix}`, { cause: error })
+    const fix = 'run "outbox migrate" and grant outbox_eraser to the user'
+    throw new SchemaError(`the erase routine is missing from schema "${schema}", or this user cannot call it: ${fix}`, {
+      cause: error,
+    })
   }
 }

@@ -21,7 +21,7 @@ export function withoutValues(error: unknown): string {
   // Filter out lines of the message that look like stack frames.
   const frames = /(\n +at .*)*$/.exec(error.stack ?? '')?.[0].split('\n') ?? []
   const places = frames.filter((frame) => !chain.some(({ message }: { message: unknown }) => String(message).includes(frame)))
-  const advice = "its message may quote the payload: use sqsHandler's onFailure option to see it"
+  const advice = "its message may contain payload data: use sqsHandler's onFailure option to see it"
   return [`${names.join(', caused by ')} (${advice})`, ...places].join('\n')
 }
 

@@ -104,7 +104,7 @@ export function fromVerifiedWebhook(body: string | Uint8Array, headers: object):
 function eventIn(body: unknown, contentType: string | undefined, label: Label): ReceivedEvent {
   if (body === null || body === undefined) throw noEvent('no body')
   const event = labelled(contentOf(body, contentType), label)
-  if (event === undefined) throw noEvent("neither a CloudEvent nor headers with an event's id and type")
+  if (event === undefined) throw noEvent('neither a CloudEvent body nor headers with the event ID and type')
   return event
 }
 

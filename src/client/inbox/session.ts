@@ -26,7 +26,7 @@ export function explainMissingTable(scope: InboxScope, permissions: string): (er
     const table = `${scope.schema}.${inboxTableName(scope)}`
     // Our Data API client looks up the user, so its error includes the exact GRANT statement.
     const [statement] = /run GRANT .*/.exec((error as Error).message) ?? [`grant ${permissions} on it`]
-    const cure = `set inbox: true on the DataApiUser, or create it with "outbox migrate --inbox", and ${statement}`
+    const cure = `set inbox: true on the DataApiUser, or create the table with "outbox migrate --inbox" and ${statement}`
     throw new ConfigurationError('schema', `table ${table} is missing, or this user lacks a permission: ${cure}`, {
       cause: error,
     })

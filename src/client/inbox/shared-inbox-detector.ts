@@ -33,7 +33,7 @@ export class SharedInboxDetector {
     if (typeof otherQueue !== 'string' || otherQueue === record.queueArn || this.#reportedQueues.has(otherQueue)) return
     this.#reportedQueues.add(otherQueue)
     process.emitWarning(
-      `Event ${record.eventId} from ${record.queueArn} was skipped, because the handler of ${otherQueue} recorded it in ` +
+      `Event ${record.eventId} from ${record.queueArn} was skipped because the handler for ${otherQueue} recorded it in ` +
         `${record.schema}.inbox. If these are different consumers, they are losing events: name each one with ` +
         'createInbox({ consumer }), and set ownsUnnamedInbox for only one of them',
       'SharedInboxWarning',

@@ -55,5 +55,5 @@ function timeOf(context: LambdaContext | undefined): { readonly remainingMs: num
 export const timedOut = (): OutboxError =>
   new OutboxError(
     'HandlerTimedOut',
-    "the function's time ran out before the event was handled: raise its timeout, or lower the batch size",
+    'the function ran out of time before the event was handled: increase its timeout or reduce the batch size',
   )

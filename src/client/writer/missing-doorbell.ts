@@ -8,8 +8,8 @@ export function warnOfMissingDoorbell(): void {
   // The writer also runs where there is no `process`.
   if (typeof process === 'undefined' || process.env['OUTBOX_RING_AFTER_COMMIT'] !== 'on') return
   process.emitWarning(
-    'OUTBOX_RING_AFTER_COMMIT is "on", but this database client does not ring the relay. Call createDoorbell() when the service ' +
-      'starts, and its ring() after each commit. Otherwise events wait for the next scheduled run of the relay',
+    'OUTBOX_RING_AFTER_COMMIT is "on", but this database client does not invoke the relay. Call createDoorbell() when the service ' +
+      'starts, and call ring() after each commit. Otherwise, events wait for the next scheduled run of the relay',
     'DoorbellWarning',
   )
 }

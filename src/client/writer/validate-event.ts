@@ -25,7 +25,7 @@ const fields = {
 
 /** Throws `InvalidEventError` unless `events` is an array of objects with known fields. JavaScript callers have no type check. */
 export function requireEvents(events: unknown): void {
-  if (!Array.isArray(events)) throw new InvalidEventError('events', `events must be a list, not ${nameOf(events)}`)
+  if (!Array.isArray(events)) throw new InvalidEventError('events', `events must be an array, not ${nameOf(events)}`)
   for (const [index, event] of (events as readonly unknown[]).entries()) {
     if (typeof event !== 'object' || event === null)
       throw new InvalidEventError(`events[${index}]`, `events[${index}] must be an object, not ${nameOf(event)}`)
@@ -63,7 +63,7 @@ function text(field: string, value: unknown, minBytes: number): string {
   if (typeof value !== 'string') throw new InvalidEventError(field, `${field} must be a string, not ${nameOf(value)}`)
   const bytes = Buffer.byteLength(value)
   if (bytes < minBytes || bytes > maxTextBytes) {
-    throw new InvalidEventError(field, `${field} must have ${minBytes} to ${maxTextBytes} bytes, not ${bytes}`)
+    throw new InvalidEventError(field, `${field} must be ${minBytes} to ${maxTextBytes} bytes long, not ${bytes}`)
   }
   requireStorable(field, value)
   if (value.includes('\0')) throw new InvalidEventError(field, `${field} must not contain the character U+0000`)
@@ -84,7 +84,7 @@ function timestamp(value: unknown): string {
   }
   const year = value.getUTCFullYear()
   if (year < 1 || year > 9_999)
-    throw new InvalidEventError('availableAt', `availableAt must lie in the years 1 to 9999, not ${year}`)
+    throw new InvalidEventError('availableAt', `availableAt must have a year from 1 to 9999, not ${year}`)
   return value.toISOString()
 }
 
@@ -100,7 +100,7 @@ function headersText(headers: unknown): string {
   const json = stringifyLosslessly(headers, 'headers') ?? '{}'
   const bytes = Buffer.byteLength(json)
   if (bytes > maxHeadersBytes) {
-    throw new InvalidEventError('headers', `headers must have at most ${maxHeadersBytes} bytes as JSON, not ${bytes}`)
+    throw new InvalidEventError('headers', `headers must be at most ${maxHeadersBytes} bytes as JSON, not ${bytes}`)
   }
   return json
 }
@@ -118,7 +118,7 @@ export function payloadText(payload: unknown): string {
       'payload',
       typeof payload === 'string'
         ? 'payload is a bare JSON string, so it was probably encoded twice: pass the object itself, or its JSON text encoded once'
-        : `payload must not become a bare JSON string, as ${nameOf(payload)} does: put it into an object`,
+        : `payload is ${nameOf(payload)}, which serializes to a bare JSON string: wrap it in an object`,
     )
   }
   // Measure binary payloads by their decoded size, as destinations with the `binary` format do.
@@ -127,7 +127,7 @@ export function payloadText(payload: unknown): string {
   if (bytes > maxPayloadBytes) {
     throw new InvalidEventError(
       'payload',
-      `payload must have at most ${maxPayloadBytes} bytes, not ${bytes}: store the data elsewhere and put a reference to it into the payload`,
+      `payload must be at most ${maxPayloadBytes} bytes, not ${bytes}: store the data elsewhere and put a reference to it in the payload`,
     )
   }
   return json
@@ -145,14 +145,14 @@ function encoded(payload: unknown): string {
     if (error instanceof InvalidEventError) throw error
     throw new InvalidEventError(
       'payload',
-      'payload cannot be encoded as JSON: it contains a cycle, thousands of levels, or a toJSON that throws',
+      'payload cannot be encoded as JSON: it contains a circular reference, thousands of nesting levels, or a toJSON method that throws',
       {
         cause: error,
       },
     )
   }
   if (typeof json !== 'string') {
-    throw new InvalidEventError('payload', `payload must be a JSON value or its text, not ${nameOf(payload)}`)
+    throw new InvalidEventError('payload', `payload must be a JSON value or JSON text, not ${nameOf(payload)}`)
   }
   return json
 }
@@ -165,14 +165,14 @@ function requireJson(json: string): void {
     // Drop the parser's error because it quotes the payload.
     throw new InvalidEventError(
       'payload',
-      'payload is a string and must be valid JSON text; to send a plain text, put it into an object',
+      'payload is a string and must be valid JSON text; to send plain text, wrap it in an object',
     )
   }
 }
 
 /** Rejects unpaired surrogates because the database stores UTF-8, which can't encode them. */
 function requireStorable(field: string, value: string): void {
-  if (/\p{Surrogate}/u.test(value)) throw new InvalidEventError(field, `${field} must not contain half of a surrogate pair`)
+  if (/\p{Surrogate}/u.test(value)) throw new InvalidEventError(field, `${field} must not contain an unpaired Unicode surrogate`)
 }
 
 function nameOf(value: unknown): string {

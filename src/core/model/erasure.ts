@@ -76,12 +76,12 @@ export function checkSelector(selector: ErasureSelector, names: SelectorNames = 
 
   const given = [ids, aggregateId, orderingKey, containing].filter((value) => value !== undefined).length
   if (given !== 1) {
-    const choices = `${names.ids}, ${names.aggregateId}, ${names.orderingKey} and ${names.containing}`
-    throw new ConfigurationError('selector', `an erasure takes exactly one of ${choices}. Seen: ${given}`)
+    const choices = `${names.ids}, ${names.aggregateId}, ${names.orderingKey} or ${names.containing}`
+    throw new ConfigurationError('selector', `an erasure requires exactly one of ${choices}, but got ${given}`)
   }
   if (aggregateType !== undefined && aggregateId === undefined) refuse('aggregateType', `needs ${names.aggregateId}`)
   if (ids !== undefined && !(Array.isArray(ids) && ids.length >= 1 && ids.length <= MAX_IDS))
-    refuse('ids', `must be a list of 1 to ${MAX_IDS} ids. Seen: ${Array.isArray(ids) ? ids.length : typeof ids}`)
+    refuse('ids', `must be a list of 1 to ${MAX_IDS} IDs, but got ${Array.isArray(ids) ? ids.length : typeof ids}`)
 
   for (const field of ['aggregateId', 'aggregateType', 'orderingKey', 'containing'] as const) {
     const value: unknown = selector[field]
@@ -90,18 +90,18 @@ export function checkSelector(selector: ErasureSelector, names: SelectorNames = 
     if (chars < 1 || chars > MAX_VALUE_CHARS)
       refuse(
         field,
-        `must be a text of 1 to ${MAX_VALUE_CHARS} characters. Seen: ${typeof value === 'string' ? chars : typeof value}`,
+        `must be a string of 1 to ${MAX_VALUE_CHARS} characters, but got ${typeof value === 'string' ? chars : typeof value}`,
       )
   }
 
   if (containing === undefined) return
   const characters = Array.from(containing).filter((character) => character !== ' ' && character !== '\\')
   if (characters.some((character) => character < ' '))
-    refuse('containing', 'must not have a line break or another control character')
+    refuse('containing', 'must not contain line breaks or other control characters')
   if (characters.length < MIN_TEXT_CHARS)
     refuse(
       'containing',
-      `must have at least ${MIN_TEXT_CHARS} characters, or it would match other events too. Seen: ${characters.length}`,
+      `must be at least ${MIN_TEXT_CHARS} characters long to avoid matching unrelated events, but got ${characters.length}`,
     )
 }
 
@@ -130,7 +130,7 @@ export function findPadding(selector: ErasureSelector, names: SelectorNames = fi
       orderingKey: trim(selector.orderingKey),
       containing: trim(selector.containing),
     }
-    return { field, problem: `${field} begins or ends with white space or an invisible character (${character})`, trimmed }
+    return { field, problem: `${field} begins or ends with whitespace or an invisible character (${character})`, trimmed }
   }
   return undefined
 }

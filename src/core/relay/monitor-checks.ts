@@ -35,7 +35,8 @@ export async function measureBacklog(options: {
     const { configured, destination } = backlog
     if (!configured || options.deployedDestinations?.includes(destination) !== false) continue
     unrouted.push(backlog)
-    const problem = 'the deployed relay does not have it, so its events wait. Deploy it, or run the migration without it'
+    const problem =
+      'the deployed relay does not have this destination, so its events are waiting. Deploy the destination, or run the migration without it'
     telemetry.log('configuration-drift', { destination, problem })
   }
   telemetry.metric('UnroutedAge', Math.max(0, ...unrouted.map(({ ageSeconds }) => ageSeconds)))

@@ -91,6 +91,6 @@ export async function withNextWakeUp(
     await book(0, deadline)
     throw error
   })
-  if (nextMs !== null && !(await book(nextMs, deadline))) throw new Error('The next wake-up could not be booked')
+  if (nextMs !== null && !(await book(nextMs, deadline))) throw new Error('The next wake-up could not be scheduled')
   telemetry.metric('WakeUpsFailed', 0)
 }

@@ -29,7 +29,7 @@ export function decodeRows(answer: Pick<ExecuteStatementCommandOutput, 'records'
     Object.fromEntries(
       record.map((field, index) => {
         const column = columns[index]
-        if (column === undefined) throw undecodable(`column ${index + 1}`, 'came without metadata')
+        if (column === undefined) throw undecodable(`column ${index + 1}`, 'has no metadata')
         return [column.name, decodeField(field, column)]
       }),
     ),

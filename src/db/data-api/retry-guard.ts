@@ -16,9 +16,13 @@ function createGuard(): Middleware {
     if (context.commandName === 'RollbackTransactionCommand') inDoubt.delete(transactionId)
     // Don't attach a cause because the SDK retries errors with a transient cause.
     if (inDoubt.has(transactionId))
-      throw new SqlError('transaction-lost', 'the Data API did not say whether a statement ran: retry the whole transaction', {
-        errorName: 'ResponseLost',
-      })
+      throw new SqlError(
+        'transaction-lost',
+        'the Data API did not confirm whether a statement ran: retry the whole transaction',
+        {
+          errorName: 'ResponseLost',
+        },
+      )
     return next(call).catch((error: unknown) => {
       if (transactionId !== undefined && sql !== undefined && !wasRefused(error)) inDoubt.add(transactionId)
       throw error

@@ -121,7 +121,8 @@ export function joinTransaction(
 
   const requireOpen = (): void => {
     if (lost !== undefined) throw lostBy(lost, 'an earlier call ended the transaction')
-    if (state !== 'open') throw new SqlError('permanent', `the transaction is over (${state})`, { errorName: 'TransactionOver' })
+    if (state !== 'open')
+      throw new SqlError('permanent', `the transaction has already ended (${state})`, { errorName: 'TransactionOver' })
   }
 
   const end = async (): Promise<TransactionEnd> => {
@@ -174,7 +175,7 @@ export function joinTransaction(
   const requireNotAborted = async (options?: SqlCallOptions): Promise<void> => {
     const abort = (message: string, sqlState?: string): SqlError =>
       (lost ??= new SqlError('permanent', message, { errorName: 'TransactionAborted', sqlState }))
-    const cause = 'a statement that another client sent with this transactionId has failed'
+    const cause = 'another client ran a failing statement with this transactionId'
     const usesProofs = !proofs.isEmpty && !/^PostgreSQL/i.test(await connection.serverVersion(options))
     try {
       const query = (statement: SqlStatement) => send(statement, options)
@@ -184,9 +185,9 @@ export function joinTransaction(
       // The other client might have committed. Our commit response and the proof will show whether it did.
       if (isNotFound(error)) return
       if ((error as Partial<SqlError>).sqlState !== IN_FAILED_TRANSACTION) return failWith(error)
-      throw abort(`nothing was committed, because ${cause}`, IN_FAILED_TRANSACTION)
+      throw abort(`nothing was committed because ${cause}`, IN_FAILED_TRANSACTION)
     }
-    throw abort(`the transaction was rolled back, because ${cause}. Later statements may have committed by themselves`)
+    throw abort(`the transaction was rolled back because ${cause}. Later statements may have been autocommitted`)
   }
 
   const commit = async (options: SqlCallOptions | undefined): Promise<void> => {

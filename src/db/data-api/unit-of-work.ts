@@ -136,7 +136,7 @@ function nothingCommitted(error: SqlError): SqlError {
 }
 
 function inDoubt(error: SqlError): SqlError {
-  const what = 'the transaction may have been committed, so check before you repeat it'
+  const what = 'the transaction may have been committed, so check before retrying it'
   if (error.kind !== 'ambiguous') return wrapError('ambiguous', what, error.cause instanceof SqlError ? error.cause : error)
   const { errorName, sqlState, errorNumber, cause } = error
   return new SqlError('ambiguous', `${what}: ${error.message}`, { errorName, sqlState, errorNumber, cause })

@@ -34,10 +34,10 @@ const SETUP_ADVICE: readonly (readonly [RegExp, string])[] = [
   [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, "renew the server's certificate, or correct this machine's clock"],
   [
     / certificate\b/,
-    "check the server's certificate, and set sslrootcert in the URL to the PEM file of its authority. " +
-      'If your provider offers none, sslmode=no-verify encrypts without checking who the server is',
+    "check the server's certificate, and set sslrootcert in the URL to the PEM file for its certificate authority. " +
+      'If your provider does not supply one, sslmode=no-verify encrypts the connection without verifying the server',
   ],
-  [/unsupported startup parameter/, 'the pooler refuses the parameter options, so remove it from the URL'],
+  [/unsupported startup parameter/, 'the pooler does not support the options parameter, so remove it from the URL'],
   // These errors come from mysql2, which rejects the authentication plugins on the client side.
   [/mysql_clear_password/, 'add auth=iam to the URL if the user has IAM authentication'],
   [/using unknown plugin/, 'check the user name, and that the user is identified with caching_sha2_password'],
@@ -71,15 +71,17 @@ export function classifyConnectFailure(thrown: unknown, target: Target): Failure
     const advice =
       url.auth === 'iam'
         ? 'allow rds-db:connect, and enable IAM authentication for the database and the user'
-        : `check user and password in ${credentials.source}`
+        : `check the username and password in ${credentials.source}`
     return fail(['permanent', credentials.canChange ? 'briefly' : 'never'], advice)
   }
   if (codes.sqlState === '3D000' || codes.errorNumber === UNKNOWN_DATABASE || /no such database/.test(message)) {
     return refuseDatabase(`check the database name "${url.database}"`)
   }
   if (codes.sqlState === '42501' || codes.errorNumber === DATABASE_ACCESS_DENIED) {
-    const alternative = url.engine === 'mysql' ? ', or leave the database out of the URL' : ' (GRANT CONNECT ON DATABASE)'
-    return refuseDatabase(`check the database name "${url.database}", and that the user may connect to it${alternative}`)
+    const alternative = url.engine === 'mysql' ? ', or omit the database from the URL' : ' (GRANT CONNECT ON DATABASE)'
+    return refuseDatabase(
+      `check the database name "${url.database}", and that the user has permission to connect to it${alternative}`,
+    )
   }
   if (!(thrown instanceof ServerError)) {
     return fail(['not-executed', 'backoff'], 'check the host and port, and that no firewall or security group blocks them')

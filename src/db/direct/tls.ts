@@ -45,7 +45,7 @@ async function readPem(url: DatabaseUrl, parameter: keyof DatabaseUrl['sslFiles'
   const refuse = (problem: string): never => {
     throw new ConfigurationError(
       parameter,
-      `${parameter} of the database URL is ${shown}, which ${problem}; allowed: the path of a PEM file`,
+      `${parameter} in the database URL is ${shown}, which ${problem}; allowed: the path of a PEM file`,
     )
   }
   const text = await readFile(path, 'utf8').catch((error: unknown) =>

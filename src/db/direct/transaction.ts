@@ -31,7 +31,8 @@ export function createTransaction(
       connector.pool.discard(session, 'cancel')
     }
     if (state instanceof SqlError) throw state
-    if (state !== 'open') throw new SqlError('permanent', `the transaction is over (${state})`, { errorName: 'TransactionOver' })
+    if (state !== 'open')
+      throw new SqlError('permanent', `the transaction has already ended (${state})`, { errorName: 'TransactionOver' })
   }
 
   const send = async (query: Query, timeoutMs: number, limitMs = ATTEMPT_TIMEOUT_MS): Promise<QueryResult> => {

@@ -1,21 +1,21 @@
 const FORM = 'postgres://user:password@host:5432/database or mysql://user:password@host:3306/database'
 const ENCODING = 'percent-encode special characters in the password (@ as %40, / as %2F, ? as %3F, # as %23, % as %25)'
 
-export const SEVERAL_HOSTS = "names several hosts; allowed: one host, such as the cluster's writer endpoint or a proxy"
+export const SEVERAL_HOSTS = "specifies multiple hosts; allowed: one host, such as the cluster's writer endpoint or a proxy"
 
 /** Common mistakes, checked in order. The messages never quote the URL because it might contain a password. */
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^$/, `is empty; allowed: ${FORM}`],
-  [/^(export +)?\w+ *= *["']?[\w+:]+:\/\//, 'begins with the name of a variable and "="; give only the URL'],
+  [/^(export +)?\w+ *= *["']?[\w+:]+:\/\//, 'starts with a variable assignment; specify only the URL'],
   [/^(psql|mysql) /, `is a command line; allowed: ${FORM}`],
   [
     /^\$[\w{(]|^%\w+%$|\$\{[^}]*\}(?!.*@)|@.*\$\w/s,
-    'has a variable that was not expanded; give its value, or let a shell expand it',
+    'has a variable that was not expanded; specify its value or let the shell expand it',
   ],
   [/^["'`‘’“”]|["'`‘’“”][,;]?$/, 'has a quotation mark at its start or end; remove it'],
   [/^(jdbc:)?mariadb[:+]/i, 'is for MariaDB, which is not supported; if the server is MySQL, begin the URL with mysql://'],
-  [/^prisma(\+postgres)?:/i, "is for Prisma's own protocol; give the URL of a direct TCP connection to the database"],
-  [/@(tcp|unix)\(/, `is a data source name of Go's MySQL driver; allowed: ${FORM}`],
+  [/^prisma(\+postgres)?:/i, 'uses a Prisma-specific protocol; specify a direct TCP connection URL for the database'],
+  [/@(tcp|unix)\(/, `is a data source name (DSN) for Go's MySQL driver; allowed: ${FORM}`],
   [/^(\w+:)?[a-z_ ]+=/i, `is a list of keywords and values, not a URL; allowed: ${FORM}`],
   [
     /^(?!(jdbc:)?(postgres|postgresql|postgis|pgsql|mysql2?|trilogy)(\+\w+)?:\/\/)/i,
@@ -24,10 +24,10 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/\s#/, 'is followed by a comment; put the comment on a line of its own'],
   [/[\r\n]/, 'has a line break; write it on one line'],
   [/:\/\/([^/?#]*@)?[^/?#@]*,[^/?#@]*([/?][^@]*)?$/, SEVERAL_HOSTS],
-  [/%(?![\da-f]{2})/i, 'has a "%" that begins no escape; write it as %25'],
-  [/:\/\/[^/?#]*[/?#].*@|#/s, `has "#", or "@" after "/" or "?"; ${ENCODING}, and in parameters`],
-  [/&amp;|;[^@]*$/, 'has ";" after its host; begin the parameters with "?", and separate them with "&" alone'],
-  [/\s[^@]*$/, 'has white space; remove it, or write a space as %20'],
+  [/%(?![\da-f]{2})/i, 'has a "%" that is not part of a valid escape sequence; write it as %25'],
+  [/:\/\/[^/?#]*[/?#].*@|#/s, `contains a "#", or an "@" after a "/" or "?"; ${ENCODING} and in parameter values`],
+  [/&amp;|;[^@]*$/, 'has ";" after its host; begin the parameters with "?", and separate them with a plain "&"'],
+  [/\s[^@]*$/, 'contains whitespace; remove it or encode spaces as %20'],
   [/^[^?]*=[^@]*$|\?.*\?/, 'has a misplaced parameter; begin the parameters with "?", and separate them with "&"'],
   [/:\/\/(.*@)?(\[.*\]|[^:/@]*):[^:/@]*([/?][^@]*)?$(?<!:\d+([/?][^@]*)?)/, 'has a port that is not a number, or no "@host"'],
 ]
@@ -35,5 +35,5 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
 /** Explains why a string isn't a valid database URL. */
 export function describeMistake(text: string): string {
   const found = MISTAKES.find(([pattern]) => pattern.test(text))?.[1]
-  return found ?? `is not a valid URL (it is not shown, because it may contain a password); allowed: ${FORM}; ${ENCODING}`
+  return found ?? `is not a valid URL (not shown because it may contain a password); allowed: ${FORM}; ${ENCODING}`
 }

@@ -97,8 +97,8 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
 function describeIgnored(labels: readonly string[], setting: string, { sslMode }: UrlSecurity): string | undefined {
   if (labels.length === 0) return undefined
   const hints = [
-    ...(labels.some((label) => /ssl|tls|cert|encrypt|binding/i.test(label)) ? [`It connects with sslmode=${sslMode}`] : []),
-    ...(labels.some((label) => /schema|search_?path/i.test(label)) ? ["The outbox's schema is a setting of its own"] : []),
+    ...(labels.some((label) => /ssl|tls|cert|encrypt|binding/i.test(label)) ? [`The connection uses sslmode=${sslMode}`] : []),
+    ...(labels.some((label) => /schema|search_?path/i.test(label)) ? ['The outbox schema is configured separately'] : []),
   ]
   const subject = labels.length === 1 ? 'a parameter' : 'parameters'
   return [`${setting} has ${subject} that the outbox ignores: ${labels.join(', ')}`, ...hints].join('. ')

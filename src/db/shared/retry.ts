@@ -91,7 +91,7 @@ export async function callWithRetries<Answer>(
 }
 
 export function deadlineExceeded(): SqlError {
-  return new SqlError('not-executed', 'the deadline has passed before the statement could be sent', {
+  return new SqlError('not-executed', 'the deadline passed before the statement could be sent', {
     errorName: 'DeadlineExceeded',
   })
 }

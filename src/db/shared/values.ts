@@ -6,10 +6,10 @@ export function checkParameter(name: string, value: unknown): SqlParameter {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
   if (typeof value === 'number') {
     if (Number.isSafeInteger(value)) return value
-    throw refused(name, 'a number that is not an integer within +-(2^53 - 1)', 'a bigint, or a string that the SQL casts')
+    throw refused(name, 'a number that is not an integer within +-(2^53 - 1)', 'a bigint, or a string that you cast in the SQL')
   }
   if (typeof value !== 'bigint') throw refused(name, typeof value, 'string, boolean, null, or an integer as number or bigint')
-  if (BigInt.asIntN(64, value) !== value) throw refused(name, 'a bigint beyond 64 bits', 'a string that the SQL casts')
+  if (BigInt.asIntN(64, value) !== value) throw refused(name, 'a bigint beyond 64 bits', 'a string that you cast in the SQL')
   return value
 }
 

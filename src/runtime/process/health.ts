@@ -38,7 +38,7 @@ export class Health {
 
   /** Reports only problems that a restart would fix, which excludes outages. */
   livenessProblem(): string | undefined {
-    return (this.passDeadline?.remainingMs() ?? 0) < -STUCK_MS ? 'the relay pass is stuck' : undefined
+    return (this.passDeadline?.remainingMs() ?? 0) < -STUCK_MS ? 'the relay run is stuck' : undefined
   }
 
   readinessProblem(): string | undefined {

@@ -30,7 +30,7 @@ export async function serveHttp(
   { host, port }: { readonly host: string; readonly port: number },
 ): Promise<HttpServer> {
   const byPath = new Map(Object.entries(routes))
-  const notFound: HttpReply = { status: 404, body: `There is only ${Object.keys(routes).join(', ')}\n` }
+  const notFound: HttpReply = { status: 404, body: `Not found. Available paths: ${Object.keys(routes).join(', ')}\n` }
   const server = createServer(async (request, response) => {
     const route = byPath.get(request.url?.split('?')[0] ?? '')
     const { status, body, contentType = 'text/plain; charset=utf-8' } = (await route?.()) ?? notFound

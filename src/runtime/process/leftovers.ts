@@ -30,9 +30,9 @@ export function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
  * Metrics for problems that don't appear in a backlog. With `once`, metrics aren't scraped, so the result includes these instead.
  */
 const OBSTACLES: readonly (readonly [MetricName, string])[] = [
-  ['LostEvents', 'events are in no queue and have no record of delivery. See "outbox doctor"'],
-  ['RefusedRows', 'rows of an adopted table have not become events. See "outbox status"'],
-  ['DebeziumLogDown', 'the records for Debezium do not reach the log of the database. See "outbox status"'],
+  ['LostEvents', 'some events are not in any queue and have no delivery record. See "outbox doctor"'],
+  ['RefusedRows', 'some rows in an adopted table were not converted to events. See "outbox status"'],
+  ['DebeziumLogDown', 'records for Debezium are not being written to the database log. See "outbox status"'],
 ]
 
 /** Lists delivery problems that don't appear in the process's backlogs. */
@@ -45,9 +45,11 @@ export function findObstacles(
   const losesRecords = slot !== null && slot.state !== 'active' && slot.state !== 'inactive'
   return [
     ...(servesNothing
-      ? ['no destination of this file has been migrated. If it is current, run "outbox migrate --config" with it']
+      ? ['none of the destinations in this file has been migrated. If the file is current, run "outbox migrate --config" with it']
       : []),
     ...OBSTACLES.filter(([name]) => measured(name) > 0).map(([, text]) => text),
-    ...(losesRecords ? [`Debezium's replication slot is ${slot.state}, so records do not reach Kafka. See "outbox status"`] : []),
+    ...(losesRecords
+      ? [`Debezium's replication slot is ${slot.state}, so records are not reaching Kafka. See "outbox status"`]
+      : []),
   ]
 }

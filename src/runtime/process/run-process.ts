@@ -51,7 +51,7 @@ async function runJobs(connection: DatabaseOptions, settings: ProcessSettings, o
     // Wait only for the relay because cleanup and the monitor don't hold events.
     if (!(await endsWithin(jobs.passInFlight, graceSeconds * 1000))) {
       const problem = `the relay did not settle its events within the grace period of ${graceSeconds} s`
-      throw new OutboxError('ShutdownTimedOut', `${problem}. They are claimed again when their lease expires`)
+      throw new OutboxError('ShutdownTimedOut', `${problem}. They will be claimed again when their lease expires`)
     }
     const result = { ...telemetry.totals(), waiting: jobs.waiting }
     telemetry.log('process-stopped', result)
@@ -71,7 +71,7 @@ function logIgnoredSettings(
   if (warning !== undefined) telemetry.log('setting-ignored', { setting: 'databaseUrl', reason: warning })
   const names = stackProperties.filter((name) => name !== 'cluster' || connection.kind === 'direct')
   if (names.length === 0) return
-  const reason = `this process ignores these properties of its file: ${names.join(', ')}`
+  const reason = `this process ignores the following configuration properties: ${names.join(', ')}`
   telemetry.log('setting-ignored', { setting: 'config', reason })
 }
 

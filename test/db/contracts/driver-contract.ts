@@ -138,7 +138,9 @@ export function describeDriver<Tx>(
 
     test('an inbox without its table says how to create it', async () => {
       const elsewhere = driver.createInbox({ schema: 'elsewhere' })
-      await expect(elsewhere.handle('e1', () => Promise.resolve())).rejects.toThrow('create it with "outbox migrate --inbox"')
+      await expect(elsewhere.handle('e1', () => Promise.resolve())).rejects.toThrow(
+        'create the table with "outbox migrate --inbox"',
+      )
     })
 
     test('an argument that is not a transaction is rejected before anything is written', async () => {

@@ -118,7 +118,9 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       await migrateInbox(owner, migrateOptions())
       await receive(open(), 'stock', 'a', 'b')
       expect(await receive(open(), 'billing', 'a', 'b')).toEqual([])
-      expect(warnings()).toEqual([expect.stringMatching(/^Event a from \S+billing was skipped, .* \S+stock .*\{ consumer \}/)])
+      expect(warnings()).toEqual([
+        expect.stringMatching(/^Event a from \S+billing was skipped because .* \S+stock .*\{ consumer \}/),
+      ])
     })
 
     test('recovers when its database is restored to before the migration', async () => {

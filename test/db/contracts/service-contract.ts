@@ -94,7 +94,7 @@ export function describeDataApiService(
         await tx.execute(order(1))
         await client.executeStatement({ ...target, transactionId: tx.transactionId, sql }).catch(() => undefined)
       })
-      await expect(aborted).rejects.toThrow('because a statement that another client sent with this transactionId has failed')
+      await expect(aborted).rejects.toThrow('because another client ran a failing statement with this transactionId')
       expect(await counts()).toEqual([0, 2])
     })
 
@@ -132,7 +132,7 @@ export function describeDataApiService(
         .execute({ sql: `${comment}CALL charge_in_parts()`, repeatable: false })
         .catch((thrown: unknown) => thrown)
       expect(await counts()).toEqual([1, 0])
-      expect(error).toMatchObject({ kind: 'ambiguous', message: expect.stringContaining('may have committed a part') as string })
+      expect(error).toMatchObject({ kind: 'ambiguous', message: expect.stringContaining('may have committed part') as string })
     })
 
     test.for([

@@ -42,7 +42,7 @@ it("a user with the documented privileges can migrate, and create and check the 
   const write = () =>
     api.databaseAs().execute({ sql: `INSERT INTO ${schema}.events (event_type, payload) VALUES ('A', '{}')`, repeatable: false })
   await api.query(`DROP USER ${migrator}`)
-  await expect(write()).rejects.toThrow(/definer .* does not exist; create that user again with its privileges/)
+  await expect(write()).rejects.toThrow(/definer .* does not exist; recreate that user and its privileges/)
   await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any' ACCOUNT LOCK`)
   for (const [grant] of own.matchAll(/^GRANT [^;]+/gm)) await api.query(grant)
   expect(await write()).toMatchObject({ updatedRows: 1 })

@@ -124,7 +124,7 @@ describe('an ambiguous commit', () => {
     service.server.inject({ operation: 'Execute', match: 'AS outcome', times: 100, fault })
     await expect(placeOrder(created, 3)).rejects.toMatchObject({
       kind: 'ambiguous',
-      message: expect.stringMatching(/^the transaction may have been committed, so check before you repeat it: /) as string,
+      message: expect.stringMatching(/^the transaction may have been committed, so check before retrying it: /) as string,
     })
     expect(await left()).toEqual({ orders: 1, events: 1 })
     expect(begun()).toBe(1)

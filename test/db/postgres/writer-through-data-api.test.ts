@@ -141,7 +141,7 @@ describe("the writer's size limits", () => {
     await expect(service.database.transaction((tx) => outbox.write(tx, events))).rejects.toMatchObject({
       code: 'InvalidEvent',
       field: 'payload',
-      message: expect.stringMatching(/^payload must have at most 1000000 bytes, not 1000004: store the data elsewhere/) as string,
+      message: expect.stringMatching(/^payload must be at most 1000000 bytes, not 1000004: store the data elsewhere/) as string,
     })
     expect(service.server.requests.filter(({ operation }) => operation === 'Execute')).toEqual([])
   })
@@ -149,7 +149,7 @@ describe("the writer's size limits", () => {
   test('a batch is rejected if it exceeds the request limit of 4 MiB', async () => {
     const large = { eventType: 'Large', payload: { text: 'x'.repeat(900_000) } }
     await expect(service.database.transaction((tx) => outbox.write(tx, [large, large, large, large, large]))).rejects.toThrow(
-      /the events make a request of \d+ bytes, and the RDS Data API takes \d+/,
+      /the request is \d+ bytes, which exceeds the RDS Data API limit of \d+/,
     )
     expect((await service.database.transaction((tx) => outbox.write(tx, [large, large, large, large]))).length).toBe(4)
   })

@@ -73,7 +73,7 @@ describe('a transaction', () => {
     [
       'with an event that is refused',
       () => placeOrder(1, [{ eventType: '', payload: {} }]),
-      /^eventType must have 1 to 255 bytes/,
+      /^eventType must be 1 to 255 bytes long/,
     ],
     [
       'with events that the database refuses',

@@ -173,15 +173,15 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       const { err } = await outbox(ownerUrl, `run --once ${await withFile(migrated)}`)
       expect(err.includes("Debezium's replication slot")).toBe(engine === 'postgres')
       expect(await driftOf({ routes: [routes[0], { eventType: '*', to: 'feed' }] })).toEqual([
-        'routes[1] is "*" to feed in this file, but the database applies "*" to hook',
+        'routes[1] is "*" to feed in this file, but the database uses "*" to hook',
       ])
       expect(await driftOf({ routes: [{ ...routes[0], onFailure: 'block' }, routes[1]] })).toHaveLength(1)
       expect(
         await driftOf({ source: 'shop', destinations: { ...migrated.destinations, feed: { ...feed, maxBytes: 400_000 } } }),
       ).toEqual([
-        'maxBytes is 400000 in this file, but the database applies 500000',
-        'source is shop in this file, but the database applies orders',
-        'source differs between this file and the last migration, and this process applies its own',
+        'maxBytes is 400000 in this file, but the database uses 500000',
+        'source is shop in this file, but the database uses orders',
+        'source differs between this file and the last migration, and this process uses the value in the file',
       ])
     })
 
@@ -223,7 +223,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     it('logs a threshold of the backlog alarm that was not migrated', async () => {
       const file = { alarms: { backlogAgeSeconds: 600 } }
       expect(await logsOf('configuration-drift', file)).toMatchObject([
-        { problem: expect.stringContaining('alarms.backlogAgeSeconds is 600 in this file, but the database applies') as string },
+        { problem: expect.stringContaining('alarms.backlogAgeSeconds is 600 in this file, but the database uses') as string },
       ])
       expect(await outbox(adminUrl, `migrate ${await withFile(file)}`)).toMatchObject({ code: 0 })
       expect(await logsOf('configuration-drift', file)).toEqual([])
@@ -233,7 +233,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       const url = changeUrl(ownerUrl, { search: 'connection_limit=5' })
       expect(await logsOf('setting-ignored', { relays: 2, relay: { maxHelpers: 1 } }, url)).toMatchObject([
         { reason: 'the database URL has a parameter that the outbox ignores: connection_limit' },
-        { reason: 'this process ignores these properties of its file: relays, relay.maxHelpers' },
+        { reason: 'this process ignores the following configuration properties: relays, relay.maxHelpers' },
       ])
       expect((await outbox(url, 'status --json')).err).toBe(
         'outbox: OUTBOX_DATABASE_URL has a parameter that the outbox ignores: connection_limit\n',

@@ -198,7 +198,9 @@ export async function describeOwnDatabase(engine: EngineName): Promise<void> {
       if (engine === 'postgres') await plain.query('REVOKE CONNECT ON DATABASE closed FROM PUBLIC')
       const closed = openForTest(changeUrl(operatorUrl, { pathname: 'closed' }))
       const expectation = { relayVersion: '0.6.0', installation: 'shop', schema: 'outbox' }
-      await expect(readSchemaCheck(createOutboxStore(closed, expectation), expectation)).rejects.toThrow('may connect to it')
+      await expect(readSchemaCheck(createOutboxStore(closed, expectation), expectation)).rejects.toThrow(
+        'has permission to connect to it',
+      )
     })
 
     it.runIf(engine === 'postgres')('show the status to a user who may not read replication slots', async () => {

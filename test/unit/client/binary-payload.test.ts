@@ -14,7 +14,7 @@ it.each([
 
 it('the limit counts the decoded size', () => {
   expect(payloadText(new Uint8Array(1_000_000)).length).toBeGreaterThan(1_300_000)
-  expect(() => payloadText(new Uint8Array(1_000_001))).toThrow('payload must have at most 1000000 bytes, not 1000001')
+  expect(() => payloadText(new Uint8Array(1_000_001))).toThrow('payload must be at most 1000000 bytes, not 1000001')
 })
 
 it('a definition validates the bytes, as its handler will', () => {

@@ -59,7 +59,7 @@ describe.each(Object.entries(definitions))('an event defined with %s', (_validat
     expect(error).toBeInstanceOf(InvalidEventError)
     expect(error).toMatchObject({ field })
     expect(error.cause).toBeUndefined()
-    expect(error.message).toMatch(/^payload\S+ of OrderCreated is wrong: .*\b(expected|invalid|must be)\b.*[\w"]$/i)
+    expect(error.message).toMatch(/^payload\S+ of OrderCreated is invalid: .*\b(expected|invalid|must be)\b.*[\w"]$/i)
     expect(error.message).not.toContain('secret')
   })
 

@@ -60,7 +60,7 @@ describe('a handler whose name is a pattern', () => {
       const errors: string[] = []
       const handler = sqsHandler(inbox, handlers, (error) => errors.push(String(error)))
       await handler([{ messageId: 'm', body: { ...event, type } }])
-      expect(errors).toEqual(Array.from({ length: failures }, (): unknown => expect.stringContaining(`the handler "${name}"`)))
+      expect(errors).toEqual(Array.from({ length: failures }, (): unknown => expect.stringContaining(`the "${name}" handler`)))
     }
     expect(effect).not.toHaveBeenCalled()
   })

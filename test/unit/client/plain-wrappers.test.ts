@@ -21,5 +21,5 @@ test("a stub of Prisma's client may be a function, as a deep mock is", async () 
 test("Prisma's client is no transaction, even behind a proxy of a function", async () => {
   const client = { $connect: () => undefined, $queryRaw: () => Promise.reject(new Error('a statement was sent')) }
   const lazy = new Proxy(() => undefined, { get: (_, name): unknown => Reflect.get(client, name) })
-  await expect(forPrisma().write(lazy as never, [{ eventType: 'A', payload: {} }])).rejects.toThrow('pass the tx of')
+  await expect(forPrisma().write(lazy as never, [{ eventType: 'A', payload: {} }])).rejects.toThrow('pass the tx from')
 })

@@ -46,8 +46,8 @@ describe("sqsHandler's input", () => {
   })
 
   test.each<[unknown, string]>([
-    [undefined, 'it is not an array, and has no array Records'],
-    [{ 'detail-type': 'A', detail: {} }, 'it is not an array, and has no array Records'],
+    [undefined, 'expected an array or an object with a Records array'],
+    [{ 'detail-type': 'A', detail: {} }, 'expected an array or an object with a Records array'],
     [{ Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'record 0 is from aws:sns'],
     [[message('a', { eventSource: 'aws:mq' })], 'record 0 is from aws:mq'],
     [[{ 'detail-type': 'A', detail: {} }], 'record 0 has no messageId'],
@@ -95,8 +95,8 @@ describe("a consumer's log", () => {
     await sqsHandler(inbox, handlers)(batch)
     expect(lines).toEqual([
       expect.stringMatching(/^Event a \(A\) was not handled/),
-      'Event b (A) was not tried and will be redelivered: an earlier message of its FIFO group has failed',
-      'Message d was not tried and will be redelivered: an earlier message of its FIFO group has failed',
+      'Event b (A) was not tried and will be redelivered: an earlier message in its FIFO message group failed',
+      'Message d was not tried and will be redelivered: an earlier message in its FIFO message group failed',
     ])
   })
 
@@ -185,7 +185,7 @@ describe("a consumer's log", () => {
     for (const record of [ofType('b1', 'B'), ofType('k', CANARY_EVENT_TYPE), ofType('b2', 'B'), ofType('c1', 'C'), message('x')])
       await handle(inputOf(record) as never)
     expect(lines).toEqual([
-      expect.stringMatching(/^Event b1 \(B\) was dropped, because its type has no handler/),
+      expect.stringMatching(/^Event b1 \(B\) was dropped because its type has no handler/),
       expect.stringMatching(/^Event c1 \(C\) was dropped/),
     ])
   })

@@ -104,15 +104,15 @@ describe('an SQS record that is not an event', () => {
     detail: { object: { key: 'secret' } },
   }
   const neither =
-    'no attributes eventId and eventType that name an event, and JSON that is neither a CloudEvent nor an SNS or EventBridge envelope'
+    'no valid eventId and eventType attributes, and its body is neither a CloudEvent nor an SNS or EventBridge envelope'
   it.each([
-    ['a text', 'secret', 'no JSON'],
+    ['a text', 'secret', 'a body that is not valid JSON'],
     ['a JSON string', '"secret"', neither],
     ['null', 'null', neither],
     ['an S3 notification', '{"Records":[{"s3":{"object":{"key":"secret"}}}]}', neither],
     ['an object with an id', '{"id":"secret","type":"OrderCreated"}', neither],
-    ['a notification of another topic', JSON.stringify({ ...envelope, Message: 'secret' }), 'no JSON'],
-    ['an event of AWS', JSON.stringify(s3), '"Object Created" of aws.s3, from EventBridge'],
+    ['a notification of another topic', JSON.stringify({ ...envelope, Message: 'secret' }), 'a body that is not valid JSON'],
+    ['an event of AWS', JSON.stringify(s3), 'an EventBridge envelope for "Object Created" from aws.s3, but no outbox event ID'],
   ])('is rejected without being quoted: %s', (_what, body, seen) => {
     expect(() => received(body)).toThrow(
       expect.objectContaining({ code: 'InvalidEvent', message: `the message is not an outbox event: it has ${seen}` }),

@@ -37,8 +37,8 @@ describe('a payload', () => {
     ['the same behind white space', '\n "x"', /bare JSON string/],
     ['a text that is no JSON', 's3cret', /must be valid JSON text/],
     ['an empty text', '', /must be valid JSON text/],
-    ['half of a surrogate pair', '{"a":"\ud800"}', /half of a surrogate pair/],
-    ['a date', new Date(), /must not become a bare JSON string, as a Date does/],
+    ['half of a surrogate pair', '{"a":"\ud800"}', /unpaired Unicode surrogate/],
+    ['a date', new Date(), /is a Date, which serializes to a bare JSON string/],
     ['undefined', undefined, /not undefined/],
     ['a function', () => 1, /not a value of type function/],
     ['NaN', NaN, /must be a finite number/],
@@ -107,8 +107,8 @@ describe('a payload', () => {
 
 describe('an argument that is not a list of events', () => {
   test.each<[string, unknown, string]>([
-    ['an event alone', { eventType: 'OrderCreated', payload: {} }, 'events must be a list, not a value of type object'],
-    ['nothing', undefined, 'events must be a list, not undefined'],
+    ['an event alone', { eventType: 'OrderCreated', payload: {} }, 'events must be an array, not a value of type object'],
+    ['nothing', undefined, 'events must be an array, not undefined'],
     [
       'a misspelt field',
       [{ eventType: 'OrderCreated', payload: {}, ordering_key: 'order-1' }],

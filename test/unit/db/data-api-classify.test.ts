@@ -244,7 +244,7 @@ describe('one-line error messages', () => {
   test('an unresolvable endpoint names the region that lacks the Data API', () => {
     const away = Object.assign(new Error('getaddrinfo ENOTFOUND rds-data.ap-south-2.amazonaws.com'), { code: 'ENOTFOUND' })
     const { error } = classifyFailure(away, { ...target, resourceArn: 'arn:aws:rds:ap-south-2:111122223333:cluster:shop' })
-    expect(error.message).toMatch(/; check the network, and that region ap-south-2 has the RDS Data API\. .*--database-url/)
+    expect(error.message).toMatch(/; check the network, and that region ap-south-2 supports the RDS Data API\. .*--database-url/)
   })
 
   test.each([

@@ -84,6 +84,6 @@ describe('decoding Data API rows', () => {
   })
 
   test('a value without metadata is refused', () => {
-    expect(() => decodeRows({ records: [[{ stringValue: 'a' }]] })).toThrow('column 1 of the result came without metadata')
+    expect(() => decodeRows({ records: [[{ stringValue: 'a' }]] })).toThrow('column 1 of the result has no metadata')
   })
 })

@@ -14,8 +14,8 @@ function connectError(scheme: string, thrown: Error): SqlError {
 
 it.each([
   ['mysql', '42000', 1049, 'check the database name "shop"'],
-  ['mysql', '42000', 1044, 'or leave the database out of the URL'],
-  ['postgres', '42501', undefined, 'that the user may connect to it'],
+  ['mysql', '42000', 1044, 'or omit the database from the URL'],
+  ['postgres', '42501', undefined, 'that the user has permission to connect to it'],
 ])('blames the database of the URL, and not the outbox, for %s error %s %s', async (scheme, sqlState, errorNumber, advice) => {
   const error = connectError(scheme, new ServerError('refused', { sqlState, errorNumber }))
   const expectation = { relayVersion: '0.2.0', installation: 'shop', schema: 'outbox' }
