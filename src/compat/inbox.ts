@@ -111,5 +111,5 @@ function requireEventId(eventId: unknown): void {
     throw new InvalidEventError('eventId', `eventId must be a string, not of type ${typeof eventId}`)
   const bytes = Buffer.byteLength(eventId)
   if (bytes < 1 || bytes > MAX_ID_BYTES)
-    throw new InvalidEventError('eventId', `eventId must have 1 to ${MAX_ID_BYTES} bytes, not ${bytes}`)
+    throw new InvalidEventError('eventId', `eventId must be 1 to ${MAX_ID_BYTES} bytes long, not ${bytes}`)
 }

@@ -56,7 +56,9 @@ function upgradeDestinations(upgrade: SettingsUpgrade): void {
     for (const [oldKey, { key, prefix }] of Object.entries(ADDRESSES)) {
       const { [oldKey]: address, ...rest } = destination
       if (typeof address !== 'string' || (oldKey === key && address.startsWith('arn:'))) continue
-      upgrade.warnings.push(`destinations.${name}.${oldKey} is deprecated in this form. Give an ARN in ${key}, or "create": {}.`)
+      upgrade.warnings.push(
+        `destinations.${name}.${oldKey} is deprecated in this form. Specify an ARN in ${key}, or use "create": {}.`,
+      )
       return [name, { [key]: prefix + nameOf(address), ...rest }]
     }
     return [name, destination]
@@ -72,7 +74,7 @@ function takeFunctionSettings(upgrade: SettingsUpgrade): Record<string, string> 
     environment[env] = String(checked(parse, typeof value === 'string' ? value : JSON.stringify(value), name))
     const successor = /retention/i.test(name)
       ? name.replace('Seconds', 'Days')
-      : `${env} in the option environment of startLocalStack`
+      : `${env} in the environment option of startLocalStack`
     upgrade.warnings.push(`${name} is deprecated. Set ${successor}.`)
   }
   return environment

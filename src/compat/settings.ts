@@ -15,12 +15,12 @@ export interface Upgraded<Value> {
 
 /** Maps each removed setting to an explanation of the current behavior. */
 const REMOVED = {
-  keyRows: 'the relay chooses how many events of a key it claims',
+  keyRows: 'the relay automatically chooses how many events to claim per key',
   maxShards: 'there are no shards',
   idleWaitMs: 'an idle relay waits in the database',
-  releasePerSecond: 'a destination that recovers gets its backlog at full speed, which relay.requestsInFlight limits',
+  releasePerSecond: 'a recovered destination receives its backlog as fast as relay.requestsInFlight allows',
   leaseLost: 'the backlog alarms report late events',
-  dataApiErrors: 'the alarm relayErrors reports a database that cannot be reached',
+  dataApiErrors: 'the relayErrors alarm fires if the database is unreachable',
   minCapacity: 'pass the DatabaseCluster itself to have its capacity checked',
 } as const
 
@@ -59,7 +59,7 @@ export class SettingsUpgrade implements Upgraded<Settings> {
   replace(oldName: string, name: string, value: unknown): void {
     const given = this.value[name]
     if (given !== undefined && given !== value)
-      refuse(oldName, `stands for ${name}: ${show(value)}, but ${name} is ${show(given)}. Remove ${oldName}`)
+      refuse(oldName, `is equivalent to ${name}: ${show(value)}, but ${name} is ${show(given)}. Remove ${oldName}`)
     this.set(name, value)
     this.warnings.push(`${oldName} is deprecated. Set ${name} to ${show(value)}.`)
   }
@@ -82,7 +82,7 @@ export class SettingsUpgrade implements Upgraded<Settings> {
     if (name === 'default' && isSettings(destinations) && !Object.hasOwn(destinations, to))
       refuse(name, `is "${to}", which is not configured. Configured destinations: ${Object.keys(destinations).join(', ')}`)
     this.appendCatchAll(to)
-    this.warnings.push(`${name} is deprecated. End routes with { "eventType": "*", "to": "${to}" }.`)
+    this.warnings.push(`${name} is deprecated. Add { "eventType": "*", "to": "${to}" } as the last route.`)
   }
 
   /** Appends a catch-all route. Routes after the first catch-all are dropped because they never matched and are now rejected. */

@@ -75,7 +75,7 @@ export function createOutbox(options: OutboxOptions): Outbox {
       if (availableAt === undefined || orderingKey === undefined) continue
       const message =
         `event type "${eventType}" is written with availableAt and orderingKey: ` +
-        'a scheduled event has no order relative to the others of its key'
+        'scheduled events are not ordered relative to other events with the same key'
       onWarning({ code: 'ScheduledOrder', message, eventType, eventId: id })
     }
     return withActiveTrace(rows)

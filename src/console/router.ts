@@ -47,24 +47,27 @@ async function respond(outbox: ConsoleContext, signIn: SignIn | null, request: P
   // Checking the Host header prevents DNS rebinding.
   const host = headers['host'] ?? ''
   if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(host))
-    return refuse(403, 'open the console at http://127.0.0.1, not by another name')
+    return refuse(403, 'this hostname is not allowed: open the console at http://127.0.0.1')
 
   if (method === 'GET') {
     const token = searchParams.get('token')
     if (token !== null && signIn !== null) return redeemToken(signIn, token, headers['cookie'])
     const file = await pageFile(pathname === '/' ? 'index.html' : pathname.slice(1))
     return file === null
-      ? refuse(404, `there is no ${pathname}`)
+      ? refuse(404, `${pathname} was not found`)
       : { status: 200, headers: { 'content-type': file.type }, body: file.body }
   }
 
   const name = pathname.replace(/^\/api\//, '')
-  if (method !== 'POST' || !isCall(name)) return refuse(404, `there is no ${method} ${pathname}`)
+  if (method !== 'POST' || !isCall(name)) return refuse(404, `${method} ${pathname} was not found`)
   const site = headers['sec-fetch-site'] ?? 'same-origin'
   if (headers['origin'] !== `http://${host}` || site !== 'same-origin')
     return refuse(403, 'cross-origin requests are not allowed')
   if (signIn?.isSignedIn(headers['cookie']) === false)
-    return refuse(401, 'open the address that "outbox console" printed; if it was used, start the command again')
+    return refuse(
+      401,
+      'not signed in: open the URL that "outbox console" printed. If that URL was already used, restart the command',
+    )
   if (writingCalls.has(name) && !outbox.mayWrite) return refuse(403, 'this console is read-only: start it with --write')
   const afterCall = writingCalls.has(name) ? outbox.afterChange : undefined
   return json(200, await handleCall(outbox, name, parse(request.body)).finally(afterCall))
@@ -73,7 +76,7 @@ async function respond(outbox: ConsoleContext, signIn: SignIn | null, request: P
 function failure(error: unknown): PageResponse {
   if (error instanceof OutboxError) return refuse(error instanceof ConfigurationError ? 400 : 500, errorLine(error))
   // The message of any other error may contain event data.
-  return refuse(500, `the console failed with ${error instanceof Error ? error.name : 'something unknown'}`)
+  return refuse(500, `the console failed with ${error instanceof Error ? error.name : 'an unknown error'}`)
 }
 
 /** Redirects to the URL without its token, which keeps the token out of the history. The fragment is preserved. */
@@ -87,17 +90,17 @@ function redeemToken(signIn: SignIn, token: string, cookies: string | undefined)
 
 const usedPage = `<!doctype html>
 <html lang="en">
-<title>Outbox console: address used</title>
-<h1>This address was used already</h1>
-<p>It lets in one browser, once. To open the console here, end <code>outbox console</code> with Ctrl-C and start it again.</p>
-<p>If it was not you who opened it, do that now: it locks out whoever did.</p>
+<title>Outbox console: link already used</title>
+<h1>This sign-in link was already used</h1>
+<p>Each link works only once. To open the console in this browser, stop <code>outbox console</code> with Ctrl-C and start it again.</p>
+<p>If you did not use this link, restart the console now to sign out whoever did.</p>
 `
 
 function parse(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString('utf8'))
   } catch {
-    throw new ConfigurationError('the body', 'the body is wrong: it must be JSON')
+    throw new ConfigurationError('the body', 'the body must be valid JSON')
   }
 }
 
@@ -122,7 +125,7 @@ const places = ['../../dist/console/', '../../../console/']
 async function pageFile(name: string): Promise<{ readonly type: string; readonly body: Buffer } | null> {
   if (!isPageFile(name)) return null
   const file = places.map((place) => fileURLToPath(new URL(place + name, import.meta.url))).find((path) => existsSync(path))
-  if (file === undefined) throw new OutboxError('NotBuilt', `dist/console/${name} is missing: npm run build`)
+  if (file === undefined) throw new OutboxError('NotBuilt', `dist/console/${name} is missing: run npm run build`)
   return { type: types[name], body: await readFile(file) }
 }
 

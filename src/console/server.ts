@@ -29,7 +29,7 @@ export async function startConsole(outbox: ConsoleContext, port: number): Promis
       const inUse = error.code === 'EADDRINUSE'
       reject(
         inUse
-          ? new ConfigurationError('--port', `--port is wrong: ${port} is in use; choose another, or 0 for any free one`)
+          ? new ConfigurationError('--port', `--port ${port} is in use. Specify another port, or 0 for any free port`)
           : error,
       )
     })
@@ -54,7 +54,7 @@ export async function startConsole(outbox: ConsoleContext, port: number): Promis
 async function serve(outbox: ConsoleContext, signIn: SignIn, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
   const body = await readBody(incoming, maxBodyBytes)
   if (body === undefined) {
-    const error = `the request has more than ${maxBodyBytes} bytes`
+    const error = `the request is larger than ${maxBodyBytes} bytes`
     outgoing.writeHead(413, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
     return
   }

@@ -98,7 +98,7 @@ async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, '
   const connected = await Promise.all(
     Object.entries(destinations).map(async ([name, destination]) => {
       const onStaleSecret = (problem: string): void => {
-        const reason = `${problem}. The previous credentials stay in use`
+        const reason = `${problem}. The relay will keep using the previous credentials`
         logger.log('configuration-error', { setting: `destinations.${name}`, reason })
       }
       const logged = new Set<string>()

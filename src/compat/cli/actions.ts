@@ -80,7 +80,7 @@ async function runAction(action: LegacyAction, options: ActionOptions, context: 
   if (options.all === undefined && filterFlags.every((flag) => options[flag] === undefined))
     throw new ConfigurationError(
       '--all',
-      `${action} has no filter. Give --all, or at least one of ${filterFlags.map(flagOf).join(', ')}`,
+      `${action} requires a filter. Specify --all or at least one of ${filterFlags.map(flagOf).join(', ')}`,
     )
   if (options.limit === Infinity)
     throw new ConfigurationError(
@@ -102,7 +102,7 @@ async function runAction(action: LegacyAction, options: ActionOptions, context: 
 }
 
 function requireYes({ yes }: ActionOptions, because: string): void {
-  if (yes === undefined) throw new ConfigurationError('--yes', `--yes is not set. It must be, because ${because}`)
+  if (yes === undefined) throw new ConfigurationError('--yes', `--yes is required because ${because}`)
 }
 
 async function preview({ action, filter, options, database, schema, terminal }: Run): Promise<void> {
@@ -118,7 +118,10 @@ async function boundedFilter({ action, filter, options, database, schema }: Run)
   if (action === 'discard' && filter.status === 'scheduled') return filter
   if (action !== 'replay') return bounded
   if (options.yes === undefined && (await previewAction(database, schema, { action, filter: bounded })).keys > 0)
-    requireYes(options, 'some of these events have an ordering key, and a replay delivers them after newer events of that key')
+    requireYes(
+      options,
+      'some of these events have an ordering key, and a replay delivers them after newer events with the same key',
+    )
   return { ...bounded, replayId: filter.replayId ?? randomUUID() }
 }
 

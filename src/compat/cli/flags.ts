@@ -12,7 +12,7 @@ export function addAlias(command: Command, flags: string, successor: string, onU
   const alias = new Option(flags)
   const key = new Option(successor).attributeName()
   const refuseBoth = (): never => {
-    throw new ConfigurationError(successor, `--${alias.name()} is a deprecated name for ${successor}. Give only one value`)
+    throw new ConfigurationError(successor, `--${alias.name()} is a deprecated name for ${successor}. Specify only one value`)
   }
   addHiddenFlag(command, alias, (value) => {
     if (command.getOptionValue(key) !== undefined) refuseBoth()

@@ -80,5 +80,5 @@ async function printList<Row>(list: LegacyList<Row>, command: Command, terminal:
     return
   }
   terminal.out(`${rows.length === 0 ? list.whenEmpty : tableLines(list.columns, rows).join('\n')}\n`)
-  if (more) terminal.err(`outbox: there are more than these ${options.limit} (--limit)\n`)
+  if (more) terminal.err(`outbox: showing only the first ${options.limit}. To see more, increase --limit\n`)
 }

@@ -48,7 +48,7 @@ async function printWithFields(json: string, command: Command, terminal: Termina
   try {
     extended = await LEGACY_FIELDS[command.name()]?.(JSON.parse(json) as Fields, command, terminal)
   } catch (error) {
-    terminal.err(`outbox: the deprecated JSON fields are left out: ${describeFailure(error).line}\n`)
+    terminal.err(`outbox: the deprecated JSON fields were omitted: ${describeFailure(error).line}\n`)
   }
   if (extended === undefined) terminal.out(json)
   else writeJson(terminal, extended)

@@ -68,6 +68,9 @@ export class BufferedTransaction implements OutboxTransaction {
 
   #requireOpen(): void {
     if (this.#isOpen) return
-    throw new OutboxError('TransactionOver', 'the function given to transaction() has ended; await every call of tx inside it')
+    throw new OutboxError(
+      'TransactionOver',
+      'the transaction() callback has already finished; await every call on tx inside the callback',
+    )
   }
 }

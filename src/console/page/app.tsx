@@ -69,7 +69,7 @@ function pageOf({ page, query }: Address, now: QueryResult<'now'>) {
   if (page.startsWith('event/')) return <EventPage key={page} id={page.slice('event/'.length)} />
   return (
     <p>
-      There is no page “{page}”. <a href="#/">Go to the overview</a>
+      Page “{page}” was not found. <a href="#/">Go to the overview</a>
     </p>
   )
 }

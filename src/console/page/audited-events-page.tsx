@@ -11,12 +11,12 @@ export function AuditedEventsPage({ auditId }: { readonly auditId: number }): JS
   return (
     <>
       <div class="title">
-        <h1>Events of action {auditId}</h1>
-        <span>As they are now, at all of their destinations</span>
+        <h1>Events changed by action {auditId}</h1>
+        <span>Current status at all destinations</span>
       </div>
       <ErrorBanner error={error} isStale={answer !== undefined} />
       {answer === undefined && error === null && <Loading />}
-      {answer?.events.length === 0 && <p class="none">No event was found. Events are deleted after their retention.</p>}
+      {answer?.events.length === 0 && <p class="none">No events found. Events are deleted after the retention period.</p>}
       {answer && answer.events.length > 0 && <EventRows rows={answer.events} />}
       {answer?.more === true && <p class="after">The action changed more events than are shown here.</p>}
     </>

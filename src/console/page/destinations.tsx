@@ -120,7 +120,7 @@ function Sparkline({ byMinute, name }: { readonly byMinute: readonly number[]; r
     const y = height - 2 - (most === 0 ? 0 : (value / most) * (height - 4))
     return `${x.toFixed(1)},${y.toFixed(1)}`
   })
-  const text = `Delivered by ${name} in each of the last ${byMinute.length} minutes: ${numberText(last)} in the last one, ${numberText(most)} at most`
+  const text = `Deliveries per minute to ${name} over the last ${byMinute.length} minutes: latest ${numberText(last)}, peak ${numberText(most)}`
   return (
     <svg class="line" viewBox={`0 0 ${width} ${height}`} width={width} height={height} role="img" aria-label={text}>
       <title>{text}</title>

@@ -14,10 +14,10 @@ import { useMayWrite, useSchemaFlag } from './shared/outbox.js'
 type Preview = Calls['previewErasure']['answer']
 
 const fields = {
-  aggregateId: 'Aggregate id',
+  aggregateId: 'Aggregate ID',
   orderingKey: 'Ordering key',
   containing: 'Text in the event',
-  ids: 'Event ids',
+  ids: 'Event IDs',
 } as const
 type Field = keyof typeof fields
 
@@ -51,7 +51,7 @@ export function ErasePage(): JSX.Element {
   return (
     <div class="erase">
       <h1>Erase</h1>
-      <p>Removes events in every state from this outbox. It cannot be undone.</p>
+      <p>Permanently deletes events from this outbox, regardless of status. This cannot be undone.</p>
       <form autocomplete="off" onSubmit={(event) => void search(event)} onInput={() => setPreview(null)}>
         <fieldset disabled={isBusy}>
           <label>
@@ -123,7 +123,7 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
         isDone = answer.done
       }
     } catch (failure) {
-      setError(`The erasure is unfinished. ${messageOf(failure)}`)
+      setError(`The erasure did not finish. ${messageOf(failure)}`)
     }
     setBusy(false)
   }
@@ -156,12 +156,14 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
       )}
       {mayWrite ? (
         <button type="submit" class="main" disabled={isBusy || !isConfirmed}>
-          Erase for good
+          Erase permanently
         </button>
       ) : (
         <p>This console is read-only. Restart it with --write, or run this in a terminal:</p>
       )}
-      {isBusy && progress !== null && <p role="status">{progressText(progress)} Keep this page open until nothing is left.</p>}
+      {isBusy && progress !== null && (
+        <p role="status">{progressText(progress)} Keep this page open until the erasure finishes.</p>
+      )}
       <CommandLine command={eraseCommandLine(selector, reason.trim()) + schemaFlag} />
     </form>
   )

@@ -20,7 +20,7 @@ export function EventRows({
           <th>State</th>
           {blockers === undefined && <th>Destination</th>}
           <th>{blockers === undefined ? 'Aggregate, key' : 'Aggregate'}</th>
-          <th>Waits for, last error</th>
+          <th>Waiting for, last error</th>
           <th class="number">Attempts</th>
         </tr>
       </thead>
@@ -51,7 +51,7 @@ export function EventRows({
             </td>
             <td class="error">
               {row.status !== 'failed' && row.waitsFor !== null && (
-                <span data-name="Waits for">
+                <span data-name="Waiting for">
                   <WaitsFor event={row} />
                 </span>
               )}

@@ -46,11 +46,11 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
       <ActionButtons filter={filter} tab={tab} events={total ?? null} />
       <ErrorBanner error={error} isStale={rows !== undefined} />
       {rows === undefined && error === null && <Loading />}
-      {rows?.length === 0 && <p class="none">No event matches.{tab === 'open' ? ' Nothing waits and nothing failed.' : ''}</p>}
+      {rows?.length === 0 && <p class="none">No matching events.{tab === 'open' ? ' Nothing is pending or failed.' : ''}</p>}
       {rows !== undefined && rows.length > 0 && (
         <section>
           <h2>
-            {isQueued ? 'The oldest' : 'The newest'}{' '}
+            {isQueued ? 'Oldest events' : 'Newest events'}{' '}
             <small>
               {more
                 ? `${numberText(rows.length)} of ${total === undefined ? 'more' : numberText(total)}`

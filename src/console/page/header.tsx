@@ -19,12 +19,12 @@ export function Header({ page }: { readonly page: string }) {
   return (
     <header>
       <a class="skip" href="#page" onClick={skip}>
-        Skip to the page
+        Skip to content
       </a>
       <div class="place">
         <strong>{now?.installation ?? 'Outbox'}</strong>
         {now !== null && (
-          <span title={`You are ${now.actor}`}>
+          <span title={`Signed in as ${now.actor}`}>
             {now.database}.{now.schema}
             {now.mayWrite ? '' : ' · read-only'}
           </span>
@@ -71,7 +71,7 @@ function Search() {
     setHint('Searching…')
     try {
       const found = await find(text)
-      setHint(found === null ? `No event, aggregate or key matches “${text}”. Ids must be complete, such as order-42` : '')
+      setHint(found === null ? `No event, aggregate or key matches “${text}”. Enter the full ID, such as order-42` : '')
       if (found === null || input.current === null) return
       location.hash = found
       // The next search starts with an empty field.
@@ -86,7 +86,7 @@ function Search() {
       <input
         ref={input}
         type="search"
-        aria-label="Event id, aggregate id or ordering key"
+        aria-label="Event ID, aggregate ID or ordering key"
         placeholder="Event, aggregate or key"
         autocomplete="off"
         spellcheck={false}

@@ -17,7 +17,7 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
   const needing = problems.filter(({ heals }) => heals !== true).length
   const healing = problems.length - needing
   const heartbeat = heartbeatText(now)
-  const heal = `${healing === 1 ? '1 problem recovers' : `${healing} problems recover`} automatically`
+  const heal = `${healing === 1 ? '1 problem will resolve' : `${healing} problems will resolve`} automatically`
   if (needing > 0)
     return {
       tone: 'bad',
@@ -27,14 +27,14 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
   if (healing > 0) return { tone: 'warn', text: 'No action required', more: `${heal}. ${heartbeat}` }
   if (now.checks.length === 0) return { tone: 'unknown', text: 'Nothing was checked', more: heartbeat }
   const due = now.destinations.reduce((sum, one) => sum + one.due, 0)
-  const text = due === 0 ? 'No backlog in the outbox' : 'All on time in the outbox'
+  const text = due === 0 ? 'No backlog in the outbox' : 'No overdue events in the outbox'
   // The console can't see consumer queues, so make clear that a healthy status doesn't cover them.
-  const more = `${heartbeat} Consumers' queues and dead letters are not checked here.`.trim()
+  const more = `${heartbeat} Consumer queues and dead-letter queues are not checked here.`.trim()
   const known = now.destinations.reduce((sum, one) => sum + one.acknowledged, 0)
   const bound = atLeast({ isPartial: areCountsLimited(now.destinations) })
   return known === 0
     ? { tone: 'good', text, more }
-    : { tone: 'warn', text: `${text} but ${bound}${countText(known, 'acknowledged event')}`, more }
+    : { tone: 'warn', text: `${text}, except for ${bound}${countText(known, 'acknowledged event')}`, more }
 }
 
 /** Describes when the last relay run finished. An unhealthy relay is shown as a problem card instead. */

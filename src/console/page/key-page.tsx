@@ -25,11 +25,11 @@ export function KeyPage({ destination, orderingKey }: { readonly destination: st
     <>
       <div class="title">
         <h1>{orderingKey}</h1>
-        <span>Ordering key at {destinationLabel(destination)}, in the order of delivery</span>
+        <span>Ordering key at {destinationLabel(destination)}, in delivery order</span>
       </div>
       <ErrorBanner error={error} isStale={isLoaded} />
       {!isLoaded && error === null && <Loading />}
-      {isLoaded && rows.length === 0 && <p class="none">No event of this key was delivered lately, and none waits.</p>}
+      {isLoaded && rows.length === 0 && <p class="none">This key has no waiting or recently delivered events.</p>}
       {blocker !== undefined && (
         <section class="at">
           <h2>
@@ -49,7 +49,7 @@ export function KeyPage({ destination, orderingKey }: { readonly destination: st
         </section>
       )}
       {isLoaded && rows.length > 0 && <EventRows rows={rows} blockers={blockers} />}
-      {pending.answer?.more === true && <p>More wait behind these.</p>}
+      {pending.answer?.more === true && <p>More events are waiting behind these.</p>}
       <p class="after">
         <a href={eventsAddress({ orderingKey }, 'any')}>This key at all destinations</a>
       </p>

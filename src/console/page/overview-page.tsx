@@ -43,7 +43,7 @@ function Sections({ now }: { readonly now: Overview }) {
         <p class="none">Counting stops at {numberText(maxCountedEvents)} queued events, so each count may be higher.</p>
       )}
       {now.traffic.estimated && (
-        <p class="none">The rates and the last hour are estimates, because there are too many events to count.</p>
+        <p class="none">The rates and charts are estimates because there are too many events to count.</p>
       )}
       <Busiest busiest={now.traffic.busiest} />
       {fine.length > 0 && (

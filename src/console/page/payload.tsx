@@ -38,7 +38,7 @@ export function Payload({ event: { id, headers, payloadBytes } }: { readonly eve
           {payloadBytes > maxBytes && (
             <>
               <p>
-                These are the first {numberText(maxBytes)} of {numberText(payloadBytes)} bytes. This command saves all of them:
+                Showing the first {numberText(maxBytes)} of {numberText(payloadBytes)} bytes. To save the full payload, run:
               </p>
               <CommandLine command={`outbox show ${id} --payload${schemaFlag} > event.txt`} />
             </>

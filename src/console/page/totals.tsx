@@ -17,16 +17,16 @@ export function Totals({ now: { destinations, throughputs } }: { readonly now: O
   const period = 'Over the last five minutes, or the last ten seconds at a destination with a backlog'
   const timeToDrain = timeLeft(slowestOf(rates)).replace('-', '–')
   const numbers = [
-    ['Waiting', queuedText(due, destinations), 'Events that are due, neither failed nor acknowledged'],
-    ['Oldest', due === 0 ? '–' : shortAge(oldest), 'How long the oldest of them has been due'],
+    ['Waiting', queuedText(due, destinations), 'Due events, excluding failed and acknowledged events'],
+    ['Oldest', due === 0 ? '–' : shortAge(oldest), 'How long the oldest waiting event has been due'],
     [
       'Failed',
       queuedText(total(destinations.map((one) => one.failed)), destinations),
-      'Events that have failed, and are not acknowledged',
+      'Failed events that have not been acknowledged',
     ],
     ['Written per minute', numberText(total(rates.map((one) => one.written))), period],
     ['Delivered per minute', numberText(total(rates.map((one) => one.delivered))), period],
-    ['Time to drain', timeToDrain, 'Estimated time until the last backlog is empty, without the events behind failed ones'],
+    ['Time to drain', timeToDrain, 'Estimated time until all backlogs are empty, excluding events blocked by a failed event'],
   ] as const
   return (
     <dl class="numbers">

@@ -21,12 +21,12 @@ const HEADER_LIMITS: HeaderLimits = { forbidden: /\0/ }
 const UNMARKED_REPLAY: Refusal = {
   ok: false,
   code: 'ReplayUnmarked',
-  reason: 'a raw or binary record of Debezium cannot carry a replay id: replay it without --again, or use format cloudevents',
+  reason: 'a raw or binary Debezium record cannot include a replay ID: replay it without --again, or use the cloudevents format',
 }
 
 /** Writes events that the trigger left in the queue to the feed table, using one transaction per request. */
 export const connect: Connect<DebeziumDestination> = (destination, { source, requestTimeoutMs, store }) => {
-  if (store === undefined) throw new TypeError('a destination of type debezium needs the store of its outbox')
+  if (store === undefined) throw new TypeError('a debezium destination requires the outbox store')
   const { topic, maxBytes } = destination
   const limit = smallestLimit(serviceLimit('a Debezium destination', MAX_RECORD_BYTES), settingLimit(maxBytes))
   const toRow = isShaped(destination) ? feedShaper(destination) : toFeedRecord

@@ -15,7 +15,7 @@ const headerName = brokerHeaderName.regex(/^[^,$]*$/, 'must not contain "," or "
 
 const schema = z.strictObject({
   type: z.literal('debezium'),
-  topic: property(kafkaTopic, 'The Kafka topic to which [the connector](../guide/debezium.md) publishes', 'required'),
+  topic: property(kafkaTopic, 'The Kafka topic that [the connector](../guide/debezium.md) publishes to', 'required'),
   ...commonProperties,
   ...recordProperties(MAX_MAPPED_HEADERS, headerName),
 })
@@ -30,13 +30,13 @@ export const debezium = defineKind({
   placeholders: { topic: 't'.repeat(249) },
   checkConfig({ maxPerSecond }, path) {
     if (maxPerSecond === undefined) return
-    const problem = "cannot limit Debezium, which is handed most events in the writer's transaction. Remove it"
+    const problem = "is not supported with Debezium because most events are handed off in the writer's transaction. Remove it"
     throw new ConfigurationError(`${path}.maxPerSecond`, `${path}.maxPerSecond ${problem}`)
   },
   toSettings: (config) => config,
   target: ({ topic }) => debeziumTarget(topic),
   advise: (code) =>
     code === 'DebeziumFeedRefused'
-      ? { kind: 'configuration', advice: 'correct the setting that the error names, or run the migration to restore the feed' }
+      ? { kind: 'configuration', advice: 'correct the setting mentioned in the error, or run the migration to restore the feed' }
       : undefined,
 })

@@ -67,7 +67,7 @@ export async function describeBus(
   if (account !== undefined && ownAccount !== undefined && account !== ownAccount) {
     throw new OutboxError(
       'OtherAccount',
-      `the bus is of account ${account}, and account ${ownAccount} can describe only its own buses`,
+      `the bus belongs to account ${account}, but account ${ownAccount} can describe only its own buses`,
     )
   }
   // Look up same-account buses by name because some EventBridge implementations don't accept an ARN here.

@@ -14,14 +14,14 @@ const busArn = z.string().regex(/^arn:[^:]+:events:[^:]+:\d{12}:event-busv2\/[A-
 })
 
 const configSchema = z.strictObject({
-  type: property(z.literal('eventbridgev2'), 'A Custom Event Bus, which keeps order', 'required'),
+  type: property(z.literal('eventbridgev2'), 'A Custom Event Bus, which preserves order', 'required'),
   eventBusArn: property(
     busArn,
     'An existing [Custom Event Bus](../guide/custom-event-bus.md)',
     'required',
     'ARN of a Custom Event Bus',
   ),
-  keyArn: property(keyArn, "The bus's customer managed KMS key, with which the relay may then decrypt", 'none'),
+  keyArn: property(keyArn, "The bus's customer managed KMS key. The relay is granted permission to decrypt with it", 'none'),
   ...commonProperties,
 })
 
@@ -41,12 +41,12 @@ export const eventbridgev2 = defineKind({
     if (code === CLIENT_MISSING) return { kind: 'configuration', advice: 'run npm install @aws-sdk/client-eventbridgev2' }
     if (!isV2BusArn(target)) return undefined
     if (plainCode(code) === 'InvalidState')
-      return { kind: 'configuration', advice: 'check the State and StateReason that aws eventsv2 describe-event-bus shows' }
+      return { kind: 'configuration', advice: 'check the State and StateReason in the output of aws eventsv2 describe-event-bus' }
     if (!isAccessDenied(plainCode(code))) return undefined
     return {
       kind: 'permission',
       advice:
-        "grant events:PutEvents to the relay's role, and kms:Decrypt if the bus has a key. Check that the bus is shared with it",
+        "grant events:PutEvents to the relay's role, and kms:Decrypt if the bus has a KMS key. Check that the bus is shared with the relay",
     }
   },
 })

@@ -59,7 +59,7 @@ export class Cluster {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
-        reject(new Error(`Kafka did not answer within ${this.requestTimeoutMs} ms.`))
+        reject(new Error(`Kafka did not respond within ${this.requestTimeoutMs} ms.`))
         timedOut.abort()
       }, this.requestTimeoutMs)
     })

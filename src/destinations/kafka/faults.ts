@@ -31,7 +31,7 @@ interface ClientError extends Error {
 
 /** Classifies a broker error for one partition. Omits the broker's message because it could quote a record. */
 export function partitionFault(errorName: string, partition: number): PublishAnswer {
-  const reason = `the broker answered ${errorName} for partition ${partition}`
+  const reason = `the broker returned ${errorName} for partition ${partition}`
   const code = CONTENT_ERRORS[errorName]
   if (code !== undefined) return { kind: 'request-fault', code, reason }
   return clusterFault(CLUSTER_ERRORS[errorName] ?? 'KafkaError', reason)

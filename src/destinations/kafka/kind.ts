@@ -13,17 +13,15 @@ const MAX_HEADERS = 50
 const schema = z.strictObject({
   type: property(z.literal('kafka'), 'A Kafka topic', 'required'),
   bootstrapServers: property(
-    z
-      .string()
-      .refine((text) => splitServers(text).every(isServer), 'must be <host>:<port>, or several of these with commas between'),
-    'The brokers to contact first: `host1:9096,host2:9096`',
+    z.string().refine((text) => splitServers(text).every(isServer), 'must be <host>:<port>, or a comma-separated list of them'),
+    'The bootstrap brokers, such as `host1:9096,host2:9096`',
     'required',
   ),
   topic: property(kafkaTopic, 'An existing topic', 'required'),
   tls: property(z.boolean(), 'Whether to use TLS. Certificates are always verified', 'true, except on localhost'),
   auth: property(
     z.enum(['iam', 'scram-sha-512', 'scram-sha-256', 'plain']),
-    'The SASL mechanism. `iam` is for Amazon MSK, and the others need a secret',
+    'The SASL mechanism. `iam` is for Amazon MSK. The other mechanisms require a secret',
     'none',
   ),
   clusterArn: property(
@@ -48,32 +46,36 @@ const ADVICE = {
   KafkaUnavailable: {
     kind: 'other',
     advice: "check that the relay can reach every broker's advertised address, and that tls and auth match the port",
-    ifOthersAccepted: "bring back the broker that leads these events' partitions, or make its advertised address reachable",
+    ifOthersAccepted: "restore the leader broker for these events' partitions, or make its advertised address reachable",
   },
   KafkaTlsFailed: {
     kind: 'configuration',
-    advice: 'check that tls matches the port, and the certificates: a private authority belongs in the secret as "ca"',
+    advice: 'check that tls matches the port and that the certificates are valid. For a private CA, set "ca" in the secret',
   },
   KafkaAuthenticationFailed: {
     kind: 'permission',
-    advice: "check auth and the destination's secret, or with IAM grant kafka-cluster:Connect to the relay's role",
+    advice: "check auth and the destination's secret. For IAM, grant kafka-cluster:Connect to the relay's role",
   },
   KafkaAuthorizationFailed: {
     kind: 'permission',
-    advice: 'allow the relay to write to the topic: the ACL Write, or kafka-cluster:DescribeTopic and kafka-cluster:WriteData',
+    advice:
+      'allow the relay to write to the topic: grant the Write ACL, or kafka-cluster:DescribeTopic and kafka-cluster:WriteData',
   },
   KafkaTopicNotFound: { kind: 'not-found', advice: "create the topic, or correct the destination's topic" },
-  KafkaNoLeader: { kind: 'other', advice: 'look for offline partitions if this outlasts a leader election' },
+  KafkaNoLeader: { kind: 'other', advice: 'check for offline partitions if the error persists after a leader election' },
   KafkaNotEnoughReplicas: { kind: 'other', advice: 'restore the brokers until the topic has min.insync.replicas in sync' },
   KafkaRecordTooLarge: { kind: 'configuration', advice: "raise the topic's max.message.bytes" },
-  KafkaInvalidRecord: { kind: 'configuration', advice: 'route only events with an ordering key to a compacted topic' },
-  KafkaClientMissing: { kind: 'configuration', advice: 'install what the error names, and restart the relay' },
+  KafkaInvalidRecord: {
+    kind: 'configuration',
+    advice: 'make sure that every event routed to a compacted topic has an ordering key',
+  },
+  KafkaClientMissing: { kind: 'configuration', advice: 'install the dependency mentioned in the error and restart the relay' },
   KafkaError: { kind: 'other', advice: "look for this error in the brokers' logs" },
 } as const satisfies Record<string, ErrorAdvice>
 
 const QUOTA_ADVICE: ErrorAdvice = {
   kind: 'throttling',
-  advice: "raise the brokers' quota for the relay's user, or for the client id outbox-relay",
+  advice: "raise the brokers' quota for the relay's user, or for the outbox-relay client ID",
 }
 
 export type KafkaErrorCode = keyof typeof ADVICE

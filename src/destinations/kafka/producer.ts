@@ -127,7 +127,7 @@ export class TopicProducer {
     const [topic] = topics
     if (topic === undefined || topic.partitions.length === 0) {
       const apiId = this.#errorName(topic?.errorCode ?? 0)
-      throw Object.assign(new Error(`The broker answered ${apiId} for the topic ${this.#topic}.`), { apiId })
+      throw Object.assign(new Error(`The broker returned ${apiId} for the topic ${this.#topic}.`), { apiId })
     }
     const partitions = topic.partitions
       .toSorted((a, b) => a.partitionIndex - b.partitionIndex)

@@ -45,12 +45,15 @@ function passwordLogin(
   warn: Warn,
 ): SASLOptions | undefined {
   if (auth === undefined && password !== undefined) {
-    throw new SecretError('SecretInvalid', 'the secret has a password, so the destination needs auth, such as "scram-sha-512"')
+    throw new SecretError(
+      'SecretInvalid',
+      'the secret has a password, but auth is not set. Specify a mechanism such as "scram-sha-512"',
+    )
   }
   if (auth === undefined || auth === 'iam') {
-    const reason = auth === 'iam' ? 'auth is "iam"' : 'the destination has no auth'
-    if (username !== undefined) warn(`"username" in the secret is ignored, because ${reason}`)
-    if (password !== undefined) warn(`"password" in the secret is ignored, because ${reason}`)
+    const reason = auth === 'iam' ? 'auth is "iam"' : 'auth is not set'
+    if (username !== undefined) warn(`"username" in the secret is ignored because ${reason}`)
+    if (password !== undefined) warn(`"password" in the secret is ignored because ${reason}`)
     return undefined
   }
   if (username === undefined || password === undefined) {
@@ -68,7 +71,7 @@ async function iamOptions(clusterArn: string): Promise<SASLOptions> {
     token: async () => (await generateAuthToken({ region })).token,
     // Brokers reject a token by sending a JSON challenge (RFC 7628), which the client would treat as success.
     authBytesValidator(challenge, done) {
-      done(challenge.includes('"status"') ? new Error('The broker refused the token.') : null, challenge)
+      done(challenge.includes('"status"') ? new Error('The broker rejected the token.') : null, challenge)
     },
   }
 }

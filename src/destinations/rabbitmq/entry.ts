@@ -29,7 +29,7 @@ export function encodeEntry(
   const typeBytes = Buffer.byteLength(eventType)
   const typeFits = typeBytes <= SHORT_STRING_BYTES
   if (routingKey === undefined && !typeFits) {
-    const reason = `the event type has ${typeBytes} bytes, and a routing key at most ${SHORT_STRING_BYTES}${SET_ROUTING_KEY}`
+    const reason = `the event type is ${typeBytes} bytes, which exceeds the routing key limit of ${SHORT_STRING_BYTES}${SET_ROUTING_KEY}`
     return { ok: false, code: 'RoutingKeyTooLong', reason }
   }
   return prepareVerbatim(event, options, HEADER_LIMITS, ({ body, contentType, mappedHeaders, traceHeaders }) => ({

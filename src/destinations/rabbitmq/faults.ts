@@ -28,7 +28,7 @@ export function blame(error: unknown, { body, routingKey }: RabbitmqEntry): Entr
   const { reason } = describeFailure(error)
   const maxBytes = Number(/message size \d+ is larger than (?:configured )?max size (\d+)/.exec(reason)?.[1] ?? Infinity)
   if (body.length > maxBytes) {
-    const tooLarge = `the message has ${body.length} bytes, the broker takes ${maxBytes} (${LIMIT_SOURCE.broker})`
+    const tooLarge = `the message is ${body.length} bytes, which exceeds the broker's limit of ${maxBytes} (${LIMIT_SOURCE.broker})`
     return { kind: 'refused', fault: 'event', code: 'TooLarge', reason: tooLarge }
   }
   return reason.includes(`access to topic '${routingKey}' in`) ? refusedRoutingKey('RabbitMQAccessRefused', reason) : undefined
@@ -43,7 +43,8 @@ export function classifyFailure(error: unknown): DestinationFault {
   // amqplib reports a failed handshake only as text.
   if (reason.startsWith('Handshake terminated by server: 403')) return brokerFault('RabbitMQLoginRefused', reason)
   if (reason.startsWith('SASL mechanism')) return brokerFault('RabbitMQLoginRefused', reason)
-  if (reason.startsWith('No channels left')) return brokerFault('RabbitMQChannelLimit', "the broker's channel_max is reached")
+  if (reason.startsWith('No channels left'))
+    return brokerFault('RabbitMQChannelLimit', "the broker's channel_max limit has been reached")
   if (reason.startsWith('Expected ConnectionOpenOk'))
     return brokerFault('RabbitMQVirtualHostRefused', 'the broker refused to open the virtual host')
   if (reason.startsWith('Channel closed by server: 403')) return brokerFault('RabbitMQAccessRefused', reason)

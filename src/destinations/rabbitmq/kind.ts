@@ -12,7 +12,7 @@ export const SHORT_STRING_BYTES = 255
 
 const shortString = z
   .string()
-  .refine((text) => Buffer.byteLength(text) <= SHORT_STRING_BYTES, `must have at most ${SHORT_STRING_BYTES} bytes`)
+  .refine((text) => Buffer.byteLength(text) <= SHORT_STRING_BYTES, `must be at most ${SHORT_STRING_BYTES} bytes long`)
 
 const OWN_HEADERS = ['eventId', 'eventType', 'orderingKey', 'traceparent']
 /** The broker uses `CC` and `BCC` for routing, and the rest for its own bookkeeping. */
@@ -20,7 +20,7 @@ const BROKER_HEADERS =
   /^(b?cc|x-(death|(first|last)-death-.*|(delivery|acquired)-count|stream-offset|received-from|shovelled.*))$/i
 const MAX_HEADERS = 50
 
-const headerName = brokerHeaderName.refine((name) => !BROKER_HEADERS.test(name), 'must not be one that RabbitMQ reserves')
+const headerName = brokerHeaderName.refine((name) => !BROKER_HEADERS.test(name), 'must not be reserved by RabbitMQ')
 
 /** Describes problems in the URL's path or query, which are redacted in the error message. */
 function explainUrl({ href, pathname, searchParams }: URL): string | undefined {
@@ -28,8 +28,8 @@ function explainUrl({ href, pathname, searchParams }: URL): string | undefined {
   if (href.includes('@')) return undefined
   const [parameter] = searchParams.keys()
   if (parameter !== undefined)
-    return `Remove the parameter ${showName(parameter)} and any others. Certificates belong in the secret`
-  return pathname.lastIndexOf('/') > 0 ? 'Write a slash in the name of the virtual host as %2F' : undefined
+    return `Remove all query parameters, including ${showName(parameter)}. Certificates belong in the secret`
+  return pathname.lastIndexOf('/') > 0 ? 'Encode slashes in the virtual host name as %2F' : undefined
 }
 
 const schema = z.strictObject({
@@ -46,11 +46,7 @@ const schema = z.strictObject({
   ),
   exchange: property(shortString, 'An existing exchange. `""` is the default exchange', 'required'),
   routingKey: property(shortString, 'The routing key of every message', 'the event type'),
-  mandatory: property(
-    z.boolean(),
-    'With `false`, a message for which no queue is bound counts as delivered, and the broker drops it',
-    'true',
-  ),
+  mandatory: property(z.boolean(), 'If `false`, the broker drops unroutable messages and they count as delivered', 'true'),
   ...credentialProperties,
   ...networkProperties,
   ...commonProperties,
@@ -77,7 +73,8 @@ const ADVICE = {
   },
   RabbitMQLoginRefused: {
     kind: 'permission',
-    advice: "correct the username and password in the destination's secret. A certificate alone needs the mechanism EXTERNAL",
+    advice:
+      "correct the username and password in the destination's secret. Certificate-only authentication requires the EXTERNAL mechanism",
   },
   RabbitMQVirtualHostRefused: {
     kind: 'permission',
@@ -86,7 +83,7 @@ const ADVICE = {
   RabbitMQTlsFailed: {
     kind: 'configuration',
     advice:
-      'check the port and the certificate of the broker. The secret takes a private authority as "ca", and a client certificate as "cert" and "key"',
+      'check the broker port and certificate. In the secret, set "ca" for a private CA, and "cert" and "key" for a client certificate',
   },
   RabbitMQChannelLimit: {
     kind: 'configuration',
@@ -96,7 +93,7 @@ const ADVICE = {
   RabbitMQUnavailable: {
     kind: 'other',
     advice: 'check that the broker is running, and that the relay can reach its port',
-    ifOthersAccepted: 'look for a queue that these events are routed to and that does not confirm them',
+    ifOthersAccepted: 'check whether these events are routed to a queue that is not confirming messages',
   },
 } as const satisfies Record<string, ErrorAdvice>
 
@@ -114,7 +111,7 @@ export const rabbitmq = defineKind({
   checkConfig(config, path) {
     checkCredentials(config, path)
     if ((config.secretArn ?? config.secretEnv) !== undefined || isLoopback(new URL(config.url))) return
-    throw new ConfigurationError(path, `${path} needs secretArn or secretEnv. RabbitMQ's user "guest" works only on localhost`)
+    throw new ConfigurationError(path, `${path} needs secretArn or secretEnv. RabbitMQ's "guest" user works only on localhost`)
   },
   toSettings: (config) => config,
   target: ({ url, exchange }) => `${url}#${exchange}`,

@@ -32,7 +32,7 @@ export function parseLogin(url: string, json: string, warn: Warn): Login {
   }
   // Only warn here. The password may be sufficient, and a shared secret may use `cert` and `key` for something else.
   if ((secret.cert ?? secret.key) !== undefined && !isKeyPair(secret)) {
-    warn('"cert" and "key" in the secret are ignored, because they are not a PEM certificate and its private key')
+    warn('"cert" and "key" in the secret are ignored because they are not a PEM certificate and its private key')
     return { user, tls: tlsOptions({ ca: secret.ca }, warn) }
   }
   return { user, tls: tlsOptions(secret, warn) }

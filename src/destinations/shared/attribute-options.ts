@@ -18,7 +18,7 @@ export const attributeProperties = {
     term: 'message attributes',
     name: withoutOwnNames(attributeName, OWN_ATTRIBUTES),
     maxCount: MAX_ATTRIBUTES - OWN_ATTRIBUTES.length,
-    whyMaxCount: `, because SQS takes ${MAX_ATTRIBUTES} attributes and the relay sets ${OWN_ATTRIBUTES.join(', ')}`,
+    whyMaxCount: `, because SQS allows ${MAX_ATTRIBUTES} attributes and the relay sets ${OWN_ATTRIBUTES.join(', ')}`,
   }),
   messageGroupId: property(
     headerSourceSchema,
@@ -38,6 +38,7 @@ export function attributeOptionsOf({ headers, messageGroupId }: AttributeOptions
 /** @throws ConfigurationError if a FIFO queue or topic has `messageGroupId`. */
 export function refuseGroupOnFifo(path: string, { messageGroupId }: AttributeOptions): void {
   if (messageGroupId === undefined) return
-  const problem = 'applies only to a standard queue or topic. A FIFO one takes its group from the ordering key. Remove it'
+  const problem =
+    'applies only to a standard queue or topic. FIFO queues and topics use the ordering key as the message group. Remove it'
   throw new ConfigurationError(`${path}.messageGroupId`, `${path}.messageGroupId ${problem}`)
 }

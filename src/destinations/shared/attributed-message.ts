@@ -39,12 +39,13 @@ export function attributedMessage(
     return {
       ok: false,
       code: 'InvalidCharacters',
-      reason: `the event type contains a control character or U+FFFE or U+FFFF, which ${service} does not take: use another event type`,
+      reason: `the event type contains a control character or U+FFFE or U+FFFF, which ${service} does not allow: use another event type`,
     }
   }
   const encoded = messageText(event, format, source)
   const { text, droppedHeaders } = encoded
-  if (text === '') return { ok: false, code: 'EmptyBody', reason: `the payload is empty, which ${service} does not take: use {}` }
+  if (text === '')
+    return { ok: false, code: 'EmptyBody', reason: `the payload is empty, which ${service} does not allow: use {}` }
 
   const mapped = mapHeaders(event, headers, { forbidden: OUTSIDE_XML })
   if (!mapped.ok) return mapped

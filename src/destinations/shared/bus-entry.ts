@@ -34,7 +34,7 @@ export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOp
     return {
       ok: false,
       code: 'DetailTypeTooLong',
-      reason: `the event type has ${event.eventType.length} characters, EventBridge takes ${DETAIL_TYPE_CHARACTERS}: use a shorter event type`,
+      reason: `the event type is ${event.eventType.length} characters long, which exceeds the EventBridge limit of ${DETAIL_TYPE_CHARACTERS}: use a shorter event type`,
     }
   }
   const text = messageText(event, format, source)
@@ -43,7 +43,8 @@ export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOp
     return {
       ok: false,
       code: 'DetailNotObject',
-      reason: 'the payload is not a JSON object, as EventBridge demands of a raw one: use an object, or the format cloudevents',
+      reason:
+        'the payload is not a JSON object, which EventBridge requires for the raw format: use an object or the cloudevents format',
     }
   }
   const replayId = outerReplayId(event, format)

@@ -46,7 +46,7 @@ export function tooLarge(
   return {
     ok: false,
     code: 'TooLarge',
-    reason: `the message has ${bytes} bytes, ${what} takes ${limit.bytes} (${limit.from}): store the data elsewhere and put a reference to it into the payload`,
+    reason: `the message is ${bytes} bytes, which exceeds ${what}'s limit of ${limit.bytes} (${limit.from}): store the data elsewhere and put a reference to it in the payload`,
   }
 }
 

@@ -44,8 +44,12 @@ export const kafkaTopic = z
   .string()
   .regex(/^(?!\.\.?$)[\w.-]{1,249}$/, 'must be 1 to 249 letters, digits, periods, underscores or hyphens')
 
-export const order = property(z.enum(['standard', 'fifo']), '`fifo` keeps the events of each ordering key in order', 'standard')
-export const destinationKeyArn = property(keyArn, 'The customer managed KMS key that encrypts it', 'none')
+export const order = property(
+  z.enum(['standard', 'fifo']),
+  'The ordering mode. `fifo` preserves the order of events with the same ordering key',
+  'standard',
+)
+export const destinationKeyArn = property(keyArn, 'The customer managed KMS key that encrypts the queue or topic', 'none')
 
 /** @throws ConfigurationError if a KMS key is set for a queue or topic that the stack creates. */
 export function checkKeyArn(path: string, config: { readonly keyArn?: unknown; readonly create?: unknown }): void {
@@ -57,7 +61,7 @@ export function checkKeyArn(path: string, config: { readonly keyArn?: unknown; r
 }
 
 const resourceId = (prefix: string, what: string): z.ZodString =>
-  z.string().regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), `must be the id of a ${what} (${prefix}-...)`)
+  z.string().regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), `must be the ID of a ${what} (${prefix}-...)`)
 
 export const vpcId = resourceId('vpc', 'VPC')
 export const subnetId = resourceId('subnet', 'subnet')
@@ -65,5 +69,9 @@ export const securityGroupId = resourceId('sg', 'security group')
 
 /** The properties of a broker that may be in a VPC. Only the stack reads them. */
 export const networkProperties = {
-  securityGroupId: property(securityGroupId, "The broker's security group, which the stack opens for the relay", 'none'),
+  securityGroupId: property(
+    securityGroupId,
+    "The broker's security group. The stack adds a rule to allow connections from the relay",
+    'none',
+  ),
 }

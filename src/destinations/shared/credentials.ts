@@ -16,8 +16,8 @@ export const credentialProperties = {
   keyArn: property(keyArn, 'The customer managed KMS key that encrypts the secret', 'none'),
   // Require uppercase so that an accidentally pasted secret is rejected before it reaches a template or log.
   secretEnv: property(
-    z.string().regex(/^[A-Z_][A-Z0-9_]{0,127}$/, 'must be the name of an environment variable, in upper case'),
-    'The environment variable that holds the credentials, in place of `secretArn`',
+    z.string().regex(/^[A-Z_][A-Z0-9_]{0,127}$/, 'must be the name of an environment variable, in uppercase'),
+    'The environment variable that holds the credentials, as an alternative to `secretArn`',
     'none',
   ),
 }
@@ -48,7 +48,7 @@ const SECRET_ADVICE = {
     kind: 'permission',
     advice: 'check that the secret exists, and that the relay can reach Secrets Manager and has secretsmanager:GetSecretValue',
   },
-  SecretNotSet: { kind: 'configuration', advice: 'set the environment variable that secretEnv names, and restart the relay' },
+  SecretNotSet: { kind: 'configuration', advice: 'set the environment variable specified in secretEnv and restart the relay' },
   SecretInvalid: { kind: 'configuration', advice: "correct the content of the destination's secret" },
 } as const satisfies Record<string, ErrorAdvice>
 

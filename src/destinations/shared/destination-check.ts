@@ -112,7 +112,7 @@ export class DestinationCheck {
       const { arn, maxBytes } = await read(destination, ownAccount)
       const seen = accountIn(arn)
       if (expected !== undefined && seen !== undefined && seen !== expected) {
-        missing(maxBytes, `${resource} belongs to account ${seen}, expected is ${expected}`, seen)
+        missing(maxBytes, `${resource} belongs to account ${seen}, but the expected account is ${expected}`, seen)
         return
       }
       this.#unread.delete(name)

@@ -18,7 +18,7 @@ export function endpointUrl(
   return z.string().superRefine((text, context) => {
     const url = URL.canParse(text) && !/\s/.test(text) ? new URL(text) : undefined
     if (url !== undefined && url.username + url.password !== '') {
-      context.addIssue('must not contain a user or password: put them in the secret that secretArn or secretEnv names')
+      context.addIssue('must not contain a user or password: store them in a secret and set secretArn or secretEnv')
     } else if (url === undefined || url.hostname === '' || !isAllowed(url)) {
       const explanation = url && explain?.(url)
       context.addIssue(explanation === undefined ? rule : `${rule}. ${explanation}`)

@@ -1,7 +1,7 @@
 import { LIMIT_SOURCE, SET_ROUTING_KEY } from '../../core/model/stored-texts.js'
 import type { ErrorAdvice } from './kind.js'
 
-const OWN_ATTRIBUTE = 'raise the attribute MaximumMessageSize of the queue or topic, up to 1 MiB'
+const OWN_ATTRIBUTE = 'raise the MaximumMessageSize attribute of the queue or topic, up to 1 MiB'
 
 const inParentheses = (phrase: string): RegExp => new RegExp(`\\(${phrase}\\)`)
 
@@ -9,7 +9,7 @@ const inParentheses = (phrase: string): RegExp => new RegExp(`\\(${phrase}\\)`)
 const LIMIT_ADVICE: readonly (readonly [RegExp, string])[] = [
   [inParentheses(LIMIT_SOURCE.attribute), OWN_ATTRIBUTE],
   [inParentheses(LIMIT_SOURCE.snsDefault), `${OWN_ATTRIBUTE}, and set the destination's maxBytes to the same value`],
-  [inParentheses(LIMIT_SOURCE.setting), "raise the destination's maxBytes, if its consumers can take more"],
+  [inParentheses(LIMIT_SOURCE.setting), "raise the destination's maxBytes, if its consumers can handle larger messages"],
   [inParentheses(LIMIT_SOURCE.broker), "raise the broker's max_message_size"],
   [new RegExp(`${SET_ROUTING_KEY}$`), "set the destination's routingKey"],
   // The relay never exceeds the SQS or SNS service limit, so these errors indicate a lower limit on the queue or topic.
@@ -32,11 +32,9 @@ export function adviseOnDenial(message: string): ErrorAdvice | undefined {
   if (message.includes('with an explicit deny')) {
     return {
       kind: 'permission',
-      advice: `change the ${denying ?? 'policy'} that denies this, because no grant overrides an explicit deny`,
+      advice: `change the ${denying ?? 'policy'} that denies this action, because an explicit deny overrides any allow`,
     }
   }
   const [, lacking] = new RegExp(`because no (?!identity-based)${policy} allows`).exec(message) ?? []
-  return lacking === undefined
-    ? undefined
-    : { kind: 'permission', advice: `allow the action that the error names in the ${lacking}` }
+  return lacking === undefined ? undefined : { kind: 'permission', advice: `allow the denied action in the ${lacking}` }
 }

@@ -7,7 +7,7 @@ const MAX_CONSTANT_CHARACTERS = 1024
 const NOT_ONE_LINE = /[\p{Cc}\p{Surrogate}\uFFFE\uFFFF]/u
 
 const SOURCE_FORMS =
-  'must be one of {"header": "<name>"}, {"column": "<name>"} and {"value": "<text>"}. ' +
+  'must be one of {"header": "<name>"}, {"column": "<name>"} or {"value": "<text>"}. ' +
   `The columns are ${headerColumns.join(', ')}`
 
 /** Validates where the value of a header comes from. */
@@ -49,9 +49,13 @@ export function headersProperty({ term, name, maxCount, whyMaxCount = '', ignore
     const lowerCase = names.map((one) => one.toLowerCase())
     const repeated = names.find((one, index) => lowerCase.indexOf(one.toLowerCase()) < index)
     if (repeated !== undefined)
-      context.addIssue({ code: 'custom', path: [repeated], message: `must not repeat a name, since ${term} ignore case` })
+      context.addIssue({
+        code: 'custom',
+        path: [repeated],
+        message: `must not repeat a name, since ${term} are case-insensitive`,
+      })
   })
-  const doc = `Further ${term}, each from [a header, a column or a constant](messages.md#map-headers)`
+  const doc = `Additional ${term}, each mapped from [a header, a column or a constant](messages.md#map-headers)`
   return property(schema, doc, 'none', `object with at most ${maxCount} entries`)
 }
 

@@ -18,12 +18,12 @@ const shared = {
   ...bodyProperties,
   ownHeaders: property(
     z.boolean(),
-    "With `false`, a record has only the mapped `headers`, and none of [the relay's own](../guide/kafka.md#consume-the-records)",
+    'If `false`, records include only the mapped `headers` and omit [the built-in headers](../guide/kafka.md#consume-the-records)',
     'true',
   ),
   tombstones: property(
     z.boolean(),
-    'With `true`, the payload `null` becomes [a record without a value](messages.md#tombstones)',
+    'If `true`, a `null` payload is sent as [a tombstone record](messages.md#tombstones)',
     'false',
   ),
 }

@@ -50,7 +50,7 @@ export function mapHeaders(
     headers.push([name, value])
   }
   if (bytes <= maxBytes) return { ok: true, headers }
-  const reason = `the mapped headers have ${bytes} bytes, and the destination takes ${maxBytes}: put long values into the payload`
+  const reason = `the mapped headers total ${bytes} bytes, which exceeds the destination's limit of ${maxBytes}: move long values to the payload`
   return { ok: false, code: 'HeadersTooLarge', reason }
 }
 
@@ -101,7 +101,7 @@ function parseHeaders(json: string | null): ReadonlyMap<string, string | object 
 
 function invalidHeader(name: string, source: HeaderSource, problem: string): Refusal {
   const origin = 'header' in source ? `header "${source.header}"` : 'column' in source ? source.column : 'value'
-  const reason = `the event's ${origin} ${problem}, which the destination cannot carry in "${name}": write the event again without it, or change the destination's headers`
+  const reason = `the event's ${origin} ${problem}, which the destination does not allow in the mapped header "${name}": write the event again with a valid value, or change the destination's header mapping`
   return { ok: false, code: 'InvalidHeader', reason }
 }
 

@@ -41,7 +41,7 @@ export function bodyLimits(maxEntries: number, limit: ByteLimit, { format }: Bod
 function decodeBinary(payload: string): Buffer | Refusal {
   const { base64, ...others }: { readonly base64?: unknown } = parseObject(payload) ?? {}
   if (typeof base64 !== 'string' || Object.keys(others).length > 0)
-    return invalidBinary('the payload is not {"base64": "..."} without other members, as the format binary needs')
+    return invalidBinary('the binary format requires a payload of the form {"base64": "..."} with no other properties')
   const text = base64.replace(LINE_BREAKS, '')
   const bytes = Buffer.from(text, 'base64')
   // Node.js silently skips invalid characters, so re-encode the bytes to verify that nothing was lost.

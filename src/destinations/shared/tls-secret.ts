@@ -26,10 +26,10 @@ export type TlsSecret = z.output<z.ZodObject<typeof tlsSecretProperties>>
 export function tlsOptions({ ca, cert, key, passphrase }: TlsSecret, warn: Warn): TlsSecret {
   // Node.js silently accepts an invalid CA and then rejects every server certificate.
   if (ca !== undefined && !/-----BEGIN [A-Z\d ]*CERTIFICATE-----(?!\\n)/.test(ca)) {
-    throw new SecretError('SecretInvalid', '"ca" in the secret must be the text of PEM certificates, with their line breaks')
+    throw new SecretError('SecretInvalid', '"ca" in the secret must contain PEM certificates, including their line breaks')
   }
   if (cert === undefined && key === undefined) {
-    if (passphrase !== undefined) warn('"passphrase" in the secret is ignored, because it has no "key"')
+    if (passphrase !== undefined) warn('"passphrase" in the secret is ignored because "key" is not set')
     return { ca }
   }
   if (!isKeyPair({ cert, key, passphrase })) {
@@ -52,6 +52,6 @@ export function isKeyPair({ cert, key, passphrase }: TlsSecret): boolean {
 /** Warns about TLS properties on an unencrypted connection. `cure` explains how to enable TLS. */
 export function warnOfUnusedTls(secret: TlsSecret, cure: string, warn: Warn): void {
   for (const name of Object.keys(tlsSecretProperties) as (keyof TlsSecret)[]) {
-    if (secret[name] !== undefined) warn(`"${name}" in the secret is ignored, because the connection has no TLS. ${cure}`)
+    if (secret[name] !== undefined) warn(`"${name}" in the secret is ignored because the connection does not use TLS. ${cure}`)
   }
 }

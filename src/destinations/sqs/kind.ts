@@ -22,12 +22,12 @@ const configSchema = z.strictObject({
       order,
       maxReceiveCount: property(
         z.number().int().min(1).max(1000),
-        'After this many receives a message moves to the dead-letter queue, and an alarm fires. Until then it blocks its ordering key in a FIFO queue',
+        'How many times a message can be received before it moves to the dead-letter queue and triggers an alarm. In a FIFO queue, the message blocks its ordering key until then',
         String(queueDefaults.maxReceiveCount),
       ),
       visibilityTimeoutSeconds: property(
         z.number().int().min(0).max(43_200),
-        'The visibility timeout. For a Lambda function, at least six times its timeout',
+        'The visibility timeout. For a Lambda consumer, use at least six times the function timeout',
         String(queueDefaults.visibilityTimeoutSeconds),
       ),
       retentionDays: property(
@@ -37,8 +37,8 @@ const configSchema = z.strictObject({
       ),
       lagThresholdSeconds: property(
         z.number().int().min(60).max(1_209_600),
-        'The alarm [Consumer lag](runbook.md#consumer-lag) fires when a message has waited longer. It must be less than the retention',
-        'no such alarm',
+        'How long a message can wait before the [Consumer lag](runbook.md#consumer-lag) alarm fires. Must be less than the retention period',
+        'no alarm',
       ),
     }),
     'A new queue, with a dead-letter queue. Both are retained when the stack is deleted',

@@ -27,7 +27,8 @@ const HEADER_LIMITS: HeaderLimits = { forbidden: /[^\t\x20-\x7e\x80-\uFFFF]/, ma
 export const connect: Connect<WebhookDestination> = (destination, options) => {
   const { source, requestTimeoutMs, onIgnoredSetting = () => undefined } = options
   const url = new URL(destination.url)
-  if (url.hash !== '') onIgnoredSetting('the part of the url from "#" on is not sent. Write a "#" in a path or a token as %23')
+  if (url.hash !== '')
+    onIgnoredSetting('the URL fragment (starting at "#") is not sent. To use "#" in a path or token, encode it as %23')
   const limit = smallestLimit(RELAY_LIMIT, settingLimit(destination.maxBytes))
   const secret = createSecretReader(destination, (text, warn) => parseCredentials(url, text, warn), options)
   const client = createHttpClient(url, proxyFor(url, destination.useEnvProxy, onIgnoredSetting))

@@ -35,7 +35,8 @@ export function parseCredentials(url: URL, secretText: string, warn: Warn): Webh
   if (!trimmed.startsWith('{')) return { ...NO_CREDENTIALS, keys: parseKeys(trimmed) }
   // Reject unknown properties because a typo could silently disable signing.
   const secret = parseJsonSecret(trimmed, secretSchema, refuse)
-  if (Object.keys(secret).length === 0) refuse('the secret is an empty object. Add "signingSecret", or use no secret')
+  if (Object.keys(secret).length === 0)
+    refuse('the secret is an empty object. Add "signingSecret", or remove the secret from the destination')
   const { signingSecret, authorization, headers = {}, ...tls } = secret
   const usesTls = url.protocol === 'https:'
   if (!usesTls) warnOfUnusedTls(tls, 'Use https://', warn)
@@ -73,7 +74,10 @@ function parseKeys(text: string): Buffer[] {
   return text.split(/\s+/).map((secret) => {
     const key = Buffer.from(SIGNING_SECRET.exec(secret)?.[1] ?? '', 'base64')
     if (key.length >= MIN_KEY_BYTES) return key
-    throw new SecretError('SecretInvalid', `each signing secret must be "whsec_" and at least ${MIN_KEY_BYTES} bytes in base64`)
+    throw new SecretError(
+      'SecretInvalid',
+      `each signing secret must be "whsec_" followed by at least ${MIN_KEY_BYTES} bytes in base64`,
+    )
   })
 }
 
@@ -84,7 +88,7 @@ function parseHeaders(entries: readonly (readonly [name: string, value: string])
     const lowerCase = name.toLowerCase()
     if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) refuse(`${header} must have a name without spaces, colons or other separators`)
     if (RESERVED_HEADERS.test(lowerCase)) refuse(`${header} is managed by the relay. Remove it`)
-    if (headers.has(lowerCase)) refuse(`${header} is given twice. Remove one of them`)
+    if (headers.has(lowerCase)) refuse(`${header} is specified twice. Remove one of them`)
     if (!/^[\x20-\x7e]+$/.test(value)) refuse(`${header} must be one line of printable ASCII`)
     headers.set(lowerCase, value)
   }

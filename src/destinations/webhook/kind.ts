@@ -24,8 +24,11 @@ const headerName = z
   .string()
   .max(255)
   .regex(/^[\w!#$%&'*+.^`|~-]+$/, 'must be ASCII without spaces, colons or other separators')
-  .refine((name) => !TRANSFER_HEADERS.test(name), 'must not be that of a header which controls how the request is transmitted')
-  .refine((name) => !CREDENTIAL_HEADERS.test(name), "must not be that of a credential. Put those into the destination's secret")
+  .refine((name) => !TRANSFER_HEADERS.test(name), 'must not be a header that controls how the request is transmitted')
+  .refine(
+    (name) => !CREDENTIAL_HEADERS.test(name),
+    "must not be a credential header. Store credentials in the destination's secret",
+  )
 
 const schema = z.strictObject({
   type: property(z.literal('webhook'), 'An HTTP endpoint', 'required'),
@@ -36,12 +39,12 @@ const schema = z.strictObject({
   ),
   allowHttp: property(
     z.boolean(),
-    'Permits an `http://` URL on any host. Events and credentials then travel unencrypted',
+    'Permits an `http://` URL on any host. With HTTP, events and credentials are sent unencrypted',
     'false',
   ),
   useEnvProxy: property(
     z.boolean(),
-    'Whether to use [the proxy](../guide/webhooks.md#use-a-proxy) that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` describe',
+    'Whether to use [the proxy](../guide/webhooks.md#use-a-proxy) configured by `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`',
     'true if `NODE_USE_ENV_PROXY` is 1',
   ),
   ...credentialProperties,
@@ -68,15 +71,15 @@ const checkedSchema = schema
 
 export type WebhookDestination = Readonly<z.output<typeof schema>>
 
-const FIX_ENDPOINT = 'fix the error that the endpoint logs for these events (their ids are in the header webhook-id)'
-const FIX_HANG = 'fix what keeps the endpoint from responding to these events (their ids are in the header webhook-id)'
+const FIX_ENDPOINT = 'fix the error shown in the endpoint logs for these events (their IDs are in the webhook-id header)'
+const FIX_HANG = 'find out why the endpoint is not responding to these events (their IDs are in the webhook-id header)'
 
 /** The first pattern that matches an error code applies. */
 const ADVICE: readonly (readonly [code: RegExp, kind: ErrorAdvice['kind'], advice: string, ifOthersAccepted?: string])[] = [
   [
     /^RetryAfter$/,
     'throttling',
-    'wait for the time that the endpoint asked for. If this recurs, ask its owner for a higher rate limit',
+    'wait for the Retry-After delay to pass. If this recurs, ask the endpoint owner for a higher rate limit',
   ],
   [
     /^Webhook3\d\d$/,
@@ -87,7 +90,7 @@ const ADVICE: readonly (readonly [code: RegExp, kind: ErrorAdvice['kind'], advic
   [
     /^Webhook400$/,
     'other',
-    "check that the endpoint has the relay's signing secret, because many answer a wrong signature with 400",
+    "check that the endpoint has the relay's signing secret. Many endpoints return 400 for an invalid signature",
     FIX_ENDPOINT,
   ],
   [
@@ -96,27 +99,31 @@ const ADVICE: readonly (readonly [code: RegExp, kind: ErrorAdvice['kind'], advic
     'check that the relay and the endpoint have the same secret, and that their clocks agree',
     FIX_ENDPOINT,
   ],
-  [/^Webhook(407|ProxyFailed)$/, 'other', 'check the address and the login of the proxy, and that it allows the endpoint'],
+  [
+    /^Webhook(407|ProxyFailed)$/,
+    'other',
+    'check the proxy address and credentials, and that the proxy allows access to the endpoint',
+  ],
   [
     /^Webhook(404|405|410)$/,
     'not-found',
     "correct the destination's url, or remove the destination if the endpoint is gone",
     FIX_ENDPOINT,
   ],
-  [/^Webhook413$/, 'configuration', "raise the endpoint's limit on the size of a request"],
+  [/^Webhook413$/, 'configuration', "raise the endpoint's request size limit"],
   [/^Webhook429$/, 'throttling', "ask the endpoint's owner for a higher rate limit"],
-  [/^Webhook50[234]$/, 'other', 'bring the endpoint back', FIX_ENDPOINT],
-  [/^Webhook\d{3}$/, 'other', 'fix the error that the endpoint logs', FIX_ENDPOINT],
+  [/^Webhook50[234]$/, 'other', 'restore the endpoint', FIX_ENDPOINT],
+  [/^Webhook\d{3}$/, 'other', 'fix the error shown in the endpoint logs', FIX_ENDPOINT],
   [
     /^WebhookTimeout$/,
     'other',
-    "check that the relay can reach the endpoint. If it is only slow, raise the destination's requestTimeoutMs",
+    "check that the relay can reach the endpoint. If the endpoint is slow, raise the destination's requestTimeoutMs",
     FIX_HANG,
   ],
   [
     /^WebhookTlsFailed$/,
     'configuration',
-    'check the endpoint\'s certificate. The secret takes a private authority as "ca", and a client certificate as "cert" and "key"',
+    'check the endpoint\'s certificate. In the secret, set "ca" for a private CA, and "cert" and "key" for a client certificate',
   ],
   [
     /^WebhookUnavailable$/,

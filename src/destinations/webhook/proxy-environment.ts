@@ -24,12 +24,12 @@ export function proxyFor(
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
   const value = variable(env, name)
   if (value === undefined) {
-    if (useEnvProxy === true) warn(`useEnvProxy is ignored, because ${name} is not set. The relay connects directly`)
+    if (useEnvProxy === true) warn(`useEnvProxy is ignored because ${name} is not set. The relay connects directly`)
     return undefined
   }
   const text = value.includes('://') ? value : `http://${value}`
   if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
-  warn(`${name} is ignored, because it is not an http:// or https:// URL. The relay connects directly`)
+  warn(`${name} is ignored because it is not an http:// or https:// URL. The relay connects directly`)
   return undefined
 }
 

@@ -25,7 +25,7 @@ export function ActionButtons({ filter, tab, events, hasKey = true, isUnsendable
   if (intents.length === 0 || events === 0) return null
   return (
     <div class="buttons" role="group" aria-label="Actions">
-      {events !== 1 && <span>{events === null ? 'All that match:' : `All ${countText(events, 'event')}:`}</span>}
+      {events !== 1 && <span>{events === null ? 'All matching events:' : `All ${countText(events, 'event')}:`}</span>}
       {intents.map((intent) => (
         <button type="button" key={intent.action} onClick={() => plan(intent)}>
           {labelsOf(intent).plan}

@@ -20,16 +20,16 @@ export function FilterWarnings({ intent, preview: { otherStatuses, filterForAll 
     <>
       {writtenUntilMs > nowMs + CLOCK_MARGIN_MS && (
         <p class="error-banner">
-          <strong>“Written until” is {utcText(writtenUntilMs)}, which is in the future.</strong> The filter therefore matches the
-          newest events too. A time without a zone is in UTC.
+          <strong>“Written until” is {utcText(writtenUntilMs)}, which is in the future.</strong> The filter also matches the
+          newest events. Times without a time zone are interpreted as UTC.
         </p>
       )}
       {otherStatuses.length > 0 && (
         <p>
-          This takes only {chosen} events. The filter also matches{' '}
+          This action applies only to {chosen} events. The filter also matches{' '}
           <strong>{otherStatuses.map(({ status, events }) => countText(events, `${status} event`)).join(' and ')}</strong>.{' '}
           {filterForAll === undefined ? (
-            'To include them, retry them from their own tab of the page Events.'
+            'To include them, retry them from the corresponding tab on the Events page.'
           ) : (
             <button type="button" onClick={() => change({ ...intent, filter: filterForAll })}>
               Include them

@@ -63,7 +63,7 @@ export function OutcomeSummary({
           [outcome.failed, action === 'redrive' ? 'failed again' : 'failed'],
           [outcome.waiting, 'pending'],
           [outcome.refused, 'rejected and waiting for a retry'],
-          [outcome.gone, 'discarded or rerouted since'],
+          [outcome.gone, 'later discarded or rerouted'],
         ] as const)
   const became = parts.flatMap(([count, label]) => (count === 0 ? [] : [`${numberText(count)} ${label}`]))
   return (
@@ -76,7 +76,7 @@ export function OutcomeSummary({
       </p>
       <ErrorBanner error={error} isStale={outcome !== null} />
       {outcome !== null && outcome.waiting + outcome.refused > 0 && isWatching && (
-        <p>Delivery continues in the background. You can close it.</p>
+        <p>Delivery continues in the background. You can close this panel.</p>
       )}
       {!isWatching && (
         <button type="button" onClick={() => watch(true)}>

@@ -29,8 +29,8 @@ export function TargetFields({ intent, change }: { readonly intent: Intent; read
           <legend>Consumers that use the inbox</legend>
           {(
             [
-              [undefined, 'ignore what they have handled before'],
-              [true, 'handle all of them once more'],
+              [undefined, 'skip events they already processed'],
+              [true, 'process all events again'],
             ] as const
           ).map(([again, text]) => (
             <label key={text}>

@@ -15,7 +15,7 @@ export async function call<Name extends CallName>(name: Name, request: Calls[Nam
     throw new NoReplyError('Cannot reach the console server. Check that "outbox console" is still running.')
   })
   const body: unknown = await response.json().catch(() => {
-    throw new NoReplyError(`The console answered with status ${response.status} and no JSON.`)
+    throw new NoReplyError(`The console server returned a non-JSON response with status ${response.status}.`)
   })
   if (!response.ok) throw new Error((body as ErrorReply).error)
   const reply = body as Reply<Name>

@@ -12,7 +12,7 @@ export function ErrorBanner({ error, isStale }: { readonly error: string | null;
   if (error === null) return null
   return (
     <p class="error-banner" role="alert">
-      <strong>{isStale ? 'This data is stale. ' : 'This could not be read. '}</strong>
+      <strong>{isStale ? 'This data is stale. ' : 'Could not load this data. '}</strong>
       {error}
     </p>
   )
