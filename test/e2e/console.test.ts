@@ -65,7 +65,7 @@ describe("the console's login link", () => {
     await enter(address)
     const second = await send('GET', address)
     expect([second.status, second.headers['set-cookie']]).toEqual([403, undefined])
-    expect(second.text).toContain('end <code>outbox console</code> with Ctrl-C')
+    expect(second.text).toContain('stop <code>outbox console</code> with Ctrl-C')
   })
 
   test('rejects a wrong token, and keeps the right one valid', async () => {
@@ -81,7 +81,7 @@ describe('outbox console', () => {
     expect(await rig.run('console', '--port', port)).toEqual({
       code: 2,
       out: '',
-      err: `outbox: --port is wrong: ${port} is in use; choose another, or 0 for any free one\n`,
+      err: `outbox: --port ${port} is in use. Specify another port, or 0 for any free port\n`,
     })
   })
 
@@ -100,7 +100,7 @@ describe("the console's server", () => {
 
   test('rejects requests without the session cookie', async () => {
     const address = await startConsole()
-    const error = 'open the address that "outbox console" printed; if it was used, start the command again'
+    const error = 'not signed in: open the URL that "outbox console" printed. If that URL was already used, restart the command'
     expect(await consolePage(address).refused('now', {})).toEqual([401, error])
     expect(await consolePage(address, (await enter(address)).slice(0, -1)).refused('now', {})).toEqual([401, error])
   })

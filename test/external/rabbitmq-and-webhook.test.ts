@@ -99,7 +99,7 @@ it('the Lambda and the process deliver byte for byte, and keep to a Retry-After 
   await drain(runOnce, 502)
   expect(endpoint.requests).toHaveLength(requests)
   const { out } = await command('status')
-  expect(out).toMatch(/wait for the time that the endpoint asked for/i)
+  expect(out).toMatch(/wait for the Retry-After delay to pass/i)
   const stored = await Promise.all(['destinations', 'queue', 'audit'].map((table) => query(`SELECT * FROM outbox.${table}`)))
   expect(JSON.stringify([logs, out, stored])).not.toMatch(/(path|query)-token|whsec_|guest/)
 })

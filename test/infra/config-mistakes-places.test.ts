@@ -110,7 +110,7 @@ const mistakes: readonly Mistake[] = [
   [
     'the name of a VPC for its id',
     { cluster: { create: { network: { vpcId: 'main', subnetIds: [] } }, database: 'orders' } },
-    'cluster.create.network.vpcId must be the id of a VPC (vpc-...). Seen: "main"',
+    'cluster.create.network.vpcId must be the ID of a VPC (vpc-...). Seen: "main"',
   ],
   ['a schema in capitals', { schema: 'Orders' }, 'schema must be a plain lower-case schema name. Seen: "Orders"'],
   [

@@ -49,7 +49,7 @@ async function run(cli: typeof currentCli, stack: currentLocal.LocalStack, line:
   for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value)
   const terminal = fakeTerminal({ environment })
   const code = await cli.runCli([...line.split(' '), '--json'], terminal)
-  expect(terminal.errText()).not.toContain('left out')
+  expect(terminal.errText()).not.toContain('were omitted')
   return { code, output: stable(terminal.outText() || '{}') }
 }
 

@@ -126,7 +126,7 @@ describe("the console's pages", () => {
     await page.goto(`${console}#/`)
     await page.reload()
     await page.getByRole('heading', { name: 'No backlog in the outbox' }).waitFor()
-    expect(await page.locator('.headline').innerText()).toContain("Consumers' queues and dead letters are not checked here.")
+    expect(await page.locator('.headline').innerText()).toContain('Consumer queues and dead-letter queues are not checked here.')
   })
 
   test('the preview of an acknowledgement says in the profile on-demand that retries keep the cluster awake', async () => {
@@ -150,14 +150,14 @@ describe("the console's pages", () => {
     await expectVisible(page, '1 row')
     await page.getByLabel('Event version').fill('2')
     await page.keyboard.press('Tab')
-    await expectVisible(page, 'No event matches.')
+    await expectVisible(page, 'No matching events.')
     await page.getByLabel('Event version').fill('')
     await page.keyboard.press('Tab')
     await expectVisible(page, '1 row')
     const from = page.getByLabel('From (UTC)', { exact: true })
     await from.fill('Now')
     await from.blur()
-    await expectVisible(page, 'No event matches.')
+    await expectVisible(page, 'No matching events.')
     await from.fill('last summer')
     await from.blur()
     await expectVisible(page, 'from is "last summer". It must be')
@@ -192,7 +192,7 @@ describe("the console's refresh", () => {
   })
 
   test.each([
-    ['#/events', 'Aggregate id', 'aggregate'],
+    ['#/events', 'Aggregate ID', 'aggregate'],
     ['#/acts', 'Search by actor', 'search'],
   ])('a refresh keeps the text that is being typed at %s', async (hash, label, parameter) => {
     const page = await open(hash)

@@ -172,7 +172,7 @@ describe('a queue or topic with a non-default size limit', () => {
       ownMaxBytes: queueBytes,
     })
     expect(refusal(queue, 200_000)).toBe('prepared')
-    expect(refusal(queue, 262_144)).toMatch('the queue takes 262144 (its attribute MaximumMessageSize)')
+    expect(refusal(queue, 262_144)).toMatch("the queue's limit of 262144 (its attribute MaximumMessageSize)")
 
     const Attributes = { MaximumMessageSize: '100000' }
     const { TopicArn } = await services.snsClient.send(new CreateTopicCommand({ Name: 'small', Attributes }))
@@ -186,7 +186,7 @@ describe('a queue or topic with a non-default size limit', () => {
       ownMaxBytes: topicBytes,
     })
     expect(refusal(topic, 99_000)).toBe('prepared')
-    expect(refusal(topic, 100_000)).toMatch('the topic takes 100000 (its attribute MaximumMessageSize)')
+    expect(refusal(topic, 100_000)).toMatch("the topic's limit of 100000 (its attribute MaximumMessageSize)")
 
     const plain = await services.sns.createTopic('plain')
     expect((await describeTopic(sns, plain, signal)).maxBytes).toBeUndefined()

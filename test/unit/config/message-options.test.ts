@@ -31,11 +31,11 @@ describe('the options of a message', () => {
   })
 
   it.each([
-    ['sqs', numbered(8), 'headers must have at most 7 entries, not 8, because SQS takes 10'],
+    ['sqs', numbered(8), 'headers must have at most 7 entries, not 8, because SQS allows 10'],
     ['sns', mapping('AWS.Tenant'), 'its name must not begin with "AWS."'],
     ['sqs', mapping('a..b'), 'with single periods between them'],
     ['sqs', mapping('eventid'), 'which the relay sets itself'],
-    ['sqs', { format: 'binary' }, 'format must be "cloudevents" or "raw", because this kind of destination carries only text'],
+    ['sqs', { format: 'binary' }, 'format must be "cloudevents" or "raw", because this destination type supports only text'],
     ['sqs', { create: { order: 'fifo' }, messageGroupId: { header: 'h' } }, 'messageGroupId applies only to a standard queue'],
     ['sns', { create: { order: 'fifo' }, messageGroupId: { header: 'h' } }, 'messageGroupId applies only to a standard queue'],
     ['eventbridge', mapping('a'), 'This kind of destination has no headers'],
@@ -49,20 +49,20 @@ describe('the options of a message', () => {
     ['eventbridge', { source: 'a' }, 'set sourceByType on its destination'],
     ['sqs', { sourceByType: { A: 'a' } }, 'Only a destination of type eventbridge'],
     ['webhook', { tombstones: true }, 'Only a destination of type kafka or debezium has tombstones'],
-    ['webhook', mapping('X-Tenant', 'x-tenant'), 'must not repeat a name, since HTTP headers ignore case'],
+    ['webhook', mapping('X-Tenant', 'x-tenant'), 'must not repeat a name, since HTTP headers are case-insensitive'],
     ['webhook', mapping('Content-Length'), 'controls how the request is transmitted'],
     ['webhook', mapping('Webhook-Signature'), 'which the relay sets itself'],
-    ['webhook', { headers: { Authorization: { value: 'Bearer token' } } }, /Put those into the destination's secret$/],
+    ['webhook', { headers: { Authorization: { value: 'Bearer token' } } }, /Store credentials in the destination's secret$/],
     ['webhook', mapping('X Tenant'), 'without spaces, colons or other separators'],
     ['webhook', { headers: { a: { value: 'a\r\nb' } } }, 'must be one line'],
     ['webhook', { headers: { a: 'Tenant-Id' } }, 'headers.a must be one of {"header": "<name>"}'],
     ['webhook', { headers: { a: { column: 'payload' } } }, 'The columns are id, event_type'],
     ['webhook', { headers: { a: { header: 'h', value: 'v' } } }, 'headers.a must be one of {"header": "<name>"}'],
-    ['webhook', { contentType: 'application/avro' }, 'contentType must be left out unless format is "binary" or "raw"'],
+    ['webhook', { contentType: 'application/avro' }, 'contentType must be omitted unless format is "binary" or "raw"'],
     ['rabbitmq', { format: 'binary', contentType: 'avro' }, 'contentType must be a media type'],
     ['debezium', numbered(9), 'headers must have at most 8 entries, not 9'],
     ['debezium', mapping('a,b'), 'must not contain ","'],
-    ['rabbitmq', mapping('CC'), 'must not be one that RabbitMQ reserves'],
+    ['rabbitmq', mapping('CC'), 'must not be reserved by RabbitMQ'],
     ['kafka', mapping('eventId'), 'which the relay sets itself unless ownHeaders is false'],
   ] as const)('are refused for %s: %j', (kind, options, message) => {
     expect(() => parse(kind, options)).toThrow(message)

@@ -33,7 +33,7 @@ describe('an invalid destination', () => {
     [{ ...rabbitmq, url: 'amqps://relay:1/private@example.com', secretArn }, 'url must be amqps://'],
     [{ ...rabbitmq, url: 'amqps://example.com/shop?heartbeat=private' }, 'Remove the parameter "heartbeat"'],
     [{ ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
-    [{ ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must have at most 255 bytes'],
+    [{ ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must be at most 255 bytes'],
     [rabbitmq, 'needs secretArn or secretEnv'],
   ])('is rejected in the file without quoting a credential: %j', (partner, message) => {
     const parse = (): unknown => parsePartialConfig({ destinations: { partner } })
@@ -98,7 +98,7 @@ it('a malformed rotated secret is logged once for each read, and delivery goes o
   onTestFinished(() => clock.mockRestore())
   expect([...(await send(publisher)), ...(await send(publisher))]).toMatchObject([{ kind: 'accepted' }, { kind: 'accepted' }])
   expect(telemetry.logged('configuration-error')).toEqual([
-    { setting: 'destinations.partner', reason: expect.stringMatching(/secret.*previous credentials stay in use$/) as string },
+    { setting: 'destinations.partner', reason: expect.stringMatching(/secret.*keep using the previous credentials$/) as string },
   ])
   expect(JSON.stringify(telemetry.logs)).not.toContain('private')
 })
@@ -108,7 +108,7 @@ it('a process does not start with malformed credentials in its environment', asy
   const source = { secretEnv: 'TEST_SECRET' }
   const reader = createSecretReader(source, (json, warn) => parseLogin(rabbitmq.url, json, warn))
   await expect(checkSecretEnv(source, reader)).rejects.toThrow(
-    /^cannot use the credentials in TEST_SECRET: the secret must be a JSON object. It may have "username", .*"$/,
+    /^cannot use the credentials in TEST_SECRET: the secret must be a JSON object. Allowed properties: "username", .*"$/,
   )
 })
 

@@ -116,7 +116,7 @@ describe('the check of destinations', () => {
 
   it("rejects a bus in an account that is neither configured nor the relay's own", async () => {
     answer = saying(undefined, '999999999999')
-    expect((await state())?.problem).toBe('orders belongs to account 999999999999, expected is 123456789012')
+    expect((await state())?.problem).toBe('orders belongs to account 999999999999, but the expected account is 123456789012')
     expect(telemetry.logged('destination-missing')).toMatchObject([{ accountExpected: own, accountSeen: '999999999999' }])
     expect(counted()).toEqual([1])
   })

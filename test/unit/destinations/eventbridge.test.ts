@@ -88,7 +88,7 @@ describe('an EventBridge entry', () => {
     expect(publisherFor().prepare(outboundEvent({ eventType: 'x'.repeat(129) }))).toEqual({
       ok: false,
       code: 'DetailTypeTooLong',
-      reason: 'the event type has 129 characters, EventBridge takes 128: use a shorter event type',
+      reason: 'the event type is 129 characters long, which exceeds the EventBridge limit of 128: use a shorter event type',
     })
   })
 
@@ -109,7 +109,7 @@ describe('an EventBridge entry', () => {
       ok: false,
       code: 'TooLarge',
       reason:
-        'the message has 2001 bytes, the bus takes 2000 (the setting maxBytes of the destination): store the data elsewhere and put a reference to it into the payload',
+        "the message is 2001 bytes, which exceeds the bus's limit of 2000 (the setting maxBytes of the destination): store the data elsewhere and put a reference to it in the payload",
     })
     expect(publisherFor().limits).toEqual({ maxEntries: 10, maxBytes: 1_000_000, maxBytesFrom: 'the limit of EventBridge' })
   })

@@ -80,6 +80,6 @@ it.each([
 
 it('refuses maxPerSecond for Debezium, whose events bypass the relay', () => {
   expect(() => parsePartialConfig({ destinations: { out: { type: 'debezium', topic: 'orders', maxPerSecond: 10 } } })).toThrow(
-    'destinations.out.maxPerSecond cannot limit Debezium',
+    'destinations.out.maxPerSecond is not supported with Debezium',
   )
 })

@@ -47,8 +47,8 @@ describe.each(['Kafka with TLS', 'amqps', 'https'] as const)('a secret for %s', 
     ['a certificate without its key', { cert }, '"cert" and "key"'],
     ["another certificate's key", { cert, key: authority.key }, '"cert" and "key"'],
     ['an encrypted key without its passphrase', { cert, key: encryptedKey }, '"passphrase"'],
-    ['a path as the authority', { cert, key, ca: '/etc/ca.pem' }, '"ca" in the secret must be the text of PEM'],
-    ['line breaks that were escaped twice', { cert, key, ca: ca.replaceAll('\n', '\\n') }, 'with their line breaks'],
+    ['a path as the authority', { cert, key, ca: '/etc/ca.pem' }, '"ca" in the secret must contain PEM'],
+    ['line breaks that were escaped twice', { cert, key, ca: ca.replaceAll('\n', '\\n') }, 'including their line breaks'],
     ['a list of authorities', { cert, key, ca: [ca] }, '"ca" in the secret must be a string'],
   ])('is refused with %s', (_, secret, message) => {
     expect(() => parse(kind, secret)).toThrow(message)
@@ -74,14 +74,18 @@ it.each<[Kind, string, object]>([
 it.each<[Kind, string, object]>([
   ['amqp', 'With amqps://', { cert, key }],
   ['amqps', 'needs "username" and "password"', { username: 'hunter2', cert, key }],
-  ['https', 'unknown property "X-Api-Key". It may have "signingSecret", "authorization", "headers"', { 'X-Api-Key': 'hunter2' }],
+  [
+    'https',
+    'unknown property "X-Api-Key". Allowed properties: "signingSecret", "authorization", "headers"',
+    { 'X-Api-Key': 'hunter2' },
+  ],
   ['https', 'unknown property (not shown)', { [SIGNING_SECRET]: '' }],
   ['https', '"headers" in the secret must be an object', { headers: 'X-Api-Key: hunter2' }],
   ['https', '(not shown) in the secret must have a name without', { headers: { 'X-Api-Key: hunter2': 'a' } }],
   ['https', '"X-Api-Key" in the secret must be one line', { headers: { 'X-Api-Key': 'hunter2\r\nHost: a' } }],
   ['https', '"Content-Length" in the secret is managed by the relay', { headers: { 'Content-Length': '1' } }],
   ['https', '"Webhook-Id" in the secret is managed by the relay', { headers: { 'Webhook-Id': '1' } }],
-  ['https', 'is given twice', { authorization: 'hunter2', headers: { Authorization: 'hunter2' } }],
+  ['https', 'is specified twice', { authorization: 'hunter2', headers: { Authorization: 'hunter2' } }],
 ])('a secret for %s is refused with: %s', (kind, message, secret) => {
   expect(() => parse(kind, secret)).toThrow(message)
   expect(() => parse(kind, secret)).not.toThrow('hunter2')
@@ -102,7 +106,7 @@ it('the relay logs each setting without effect once, and delivers', async () => 
     expect(await send((await publishers.open(telemetry, undefined)).get('partner')!)).toMatchObject([{ kind: 'accepted' }])
   }
   expect(telemetry.logged('setting-ignored')).toEqual([
-    { setting: 'destinations.partner', reason: expect.stringContaining('from "#" on is not sent') as string },
+    { setting: 'destinations.partner', reason: expect.stringContaining('fragment (starting at "#") is not sent') as string },
     { setting: 'destinations.partner', reason: expect.stringContaining('"ca" in the secret is ignored') as string },
   ])
   expect(JSON.stringify(telemetry.logs)).not.toContain('private')

@@ -108,7 +108,7 @@ describe('an SNS message', () => {
       ok: false,
       code: 'TooLarge',
       reason:
-        'the message has 262145 bytes, the topic takes 262144 (the default of SNS): store the data elsewhere and put a reference to it into the payload',
+        "the message is 262145 bytes, which exceeds the topic's limit of 262144 (the default of SNS): store the data elsewhere and put a reference to it in the payload",
     })
   })
 
@@ -140,7 +140,7 @@ describe('an SNS message', () => {
     expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload: '' }))).toMatchObject({
       ok: false,
       code: 'EmptyBody',
-      reason: 'the payload is empty, which SNS does not take: use {}',
+      reason: 'the payload is empty, which SNS does not allow: use {}',
     })
   })
 })

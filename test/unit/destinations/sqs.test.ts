@@ -87,7 +87,7 @@ describe('an SQS message', () => {
       ok: false,
       code: 'TooLarge',
       reason:
-        'the message has 1048577 bytes, the queue takes 1048576 (the limit of SQS): store the data elsewhere and put a reference to it into the payload',
+        "the message is 1048577 bytes, which exceeds the queue's limit of 1048576 (the limit of SQS): store the data elsewhere and put a reference to it in the payload",
     })
     expect(publisherFor({ format: 'raw', maxBytes: 2000 }).prepare(outboundEvent({ payload: payload(2001) }))).toMatchObject({
       code: 'TooLarge',
@@ -106,7 +106,7 @@ describe('an SQS message', () => {
     expect(limits(262_144, 300_000)).toEqual({ ...all, maxBytes: 262_144, maxBytesFrom: attribute })
     expect(publisherFor({}, 2000).prepare(outboundEvent({ payload: payload(2001) }))).toMatchObject({
       code: 'TooLarge',
-      reason: expect.stringContaining('the queue takes 2000 (its attribute MaximumMessageSize)') as string,
+      reason: expect.stringContaining("the queue's limit of 2000 (its attribute MaximumMessageSize)") as string,
     })
   })
 

@@ -138,11 +138,8 @@ describe('the environment', () => {
   })
 
   it.each([
-    [{ HTTP_PROXY: HTTPS_PROXY }, 'useEnvProxy is ignored, because HTTPS_PROXY is not set'],
-    [
-      { HTTPS_PROXY: 'socks5://relay:private@proxy.test' },
-      'HTTPS_PROXY is ignored, because it is not an http:// or https:// URL',
-    ],
+    [{ HTTP_PROXY: HTTPS_PROXY }, 'useEnvProxy is ignored because HTTPS_PROXY is not set'],
+    [{ HTTPS_PROXY: 'socks5://relay:private@proxy.test' }, 'HTTPS_PROXY is ignored because it is not an http:// or https:// URL'],
   ])('%j is not ignored silently', (env, warning) => {
     expect(choose('https://a.test', env, true)).toEqual({ warnings: [`${warning}. The relay connects directly`] })
   })

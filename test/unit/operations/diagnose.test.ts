@@ -285,7 +285,7 @@ test.each([
   ['Webhook400', 'https://example.com', /signing secret/],
   ['Webhook401', 'https://example.com', /same secret/],
   ['Webhook404', 'https://example.com', /url/],
-  ['Webhook503', 'https://example.com', /bring the endpoint back/],
+  ['Webhook503', 'https://example.com', /restore the endpoint/],
   ['WebhookTimeout', 'https://example.com', /requestTimeoutMs/],
   ['WebhookUnavailable', 'https://example.com', /is running/],
   ['KafkaUnavailable', 'kafka://b1:9092/orders', /tls and auth/],
@@ -409,7 +409,7 @@ test('an event that can never be sent leads with discard, unless its kind of des
     expect.stringMatching(/Action required: a retry cannot succeed.*\noutbox discard --id/),
   ])
   expect(problems({ causes: [{ ...tooLarge, errorCode: 'Webhook413' }] })).toEqual([
-    expect.stringMatching(/Action required: raise the endpoint's limit.*\noutbox retry --id/),
+    expect.stringMatching(/Action required: raise the endpoint's request size limit.*\noutbox retry --id/),
   ])
 })
 
@@ -417,8 +417,8 @@ test.each([
   ['PayloadTooLarge', 'takes 262144 (the default of SNS) in one message', /MaximumMessageSize.*maxBytes/],
   ['TooLarge', 'the bus takes 1000 (the setting maxBytes of the destination): store', /raise the destination's maxBytes/],
   ['TooLarge', 'the broker takes 1000 (its setting max_message_size)', /raise the broker's/],
-  ['InvalidParameterValue', 'Reason: Message must be shorter than 262144 bytes.', /raise the attribute/],
-  ['InvalidParameter', 'Invalid parameter: Message too long', /raise the attribute/],
+  ['InvalidParameterValue', 'Reason: Message must be shorter than 262144 bytes.', /raise the MaximumMessageSize attribute/],
+  ['InvalidParameter', 'Invalid parameter: Message too long', /raise the MaximumMessageSize attribute/],
   ['AccessDenied', 'denied because no VPC endpoint policy allows the sqs:sendmessage action', /allow .* VPC endpoint policy/],
   ['AccessDenied', 'denied because no identity-based policy allows the sqs:sendmessage action', /grant the permission/],
 ])('the advice for %s follows from its text "%s"', (errorCode, error, advice) => {
