@@ -114,7 +114,9 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
 
     const relays = options.relays ?? 1
     if (isOnDemand && relays > 0)
-      log('configuration: a relay runs all the time, which hides a missing ring. To run it on demand, start with --relays 0')
+      log(
+        'configuration: the local relay runs continuously, so events arrive even if your service never invokes it. To run it on demand, start with --relays 0',
+      )
     const functions = (late.functions = createFunctions({
       endpointUrl: services.endpoint.url,
       resourceArn,

@@ -24,5 +24,5 @@ it("the tests get none of those variables, and keep their own and the system's",
 
 it.each(['postgres', 'mysql'] as const)('on Windows, a local stack on %s names WSL', async (engine) => {
   Object.defineProperty(process, 'platform', { value: 'win32' })
-  await expect(startLocalStack({ port: 0, engine })).rejects.toThrow(/^the local database needs Linux or macOS, .* WSL$/)
+  await expect(startLocalStack({ port: 0, engine })).rejects.toThrow(/^the local database requires Linux or macOS\. .* WSL$/)
 })

@@ -81,7 +81,7 @@ test('a FIFO group waits until its failing message is a dead letter, and a resta
   await publish({ ...step, eventType: 'Other', payload: 0 }, { ...step, payload: 1 }, { ...step, payload: 2 })
   await expect.poll(() => seen).toEqual([1, 1, 2])
   expect((await sqs.receiveMessage({ QueueUrl })).Messages?.map((message) => fromSqs(message).data as unknown)).toEqual([1])
-  expect(report).toHaveBeenCalledWith(expect.stringContaining(`moves to ${QueueUrl}`))
+  expect(report).toHaveBeenCalledWith(expect.stringContaining(`will move to ${QueueUrl}`))
 })
 
 test.for([
@@ -142,14 +142,14 @@ test('a consumer that is reloaded first finishes its batch', async () => {
 })
 
 test.for([
-  [{ from: 'buss' }, 'from is "buss", but must be a bus, topic or queue of the local stack: default, bus, ordered.fifo, billing'],
+  [{ from: 'buss' }, 'from is "buss", but must be a bus, topic or queue in the local stack: default, bus, ordered.fifo, billing'],
   [{ name: 'a.b' }, 'name is "a.b"'],
   [{ events: ['Order*'] }, 'without wildcards'],
   [{ events: undefined }, 'at least one event type'],
-  [{ from: 'billing' }, 'events must be left out'],
+  [{ from: 'billing' }, 'events must be omitted'],
   [{ maxReceiveCount: 0 }, 'maxReceiveCount is 0'],
   [{ events: 'A' as never }, 'events is "A", but must be an array'],
-  [{ events: [null as never] }, 'events is [null], but must name at least one event type'],
+  [{ events: [null as never] }, 'events is [null], but must include at least one event type'],
   [{ batchSize: 11 }, 'batchSize is 11, but must be an integer from 1 to 10'],
 ] as const)('a consumer with %j is refused', async ([wrong, message]) => {
   const options = { name: 'a', from: 'bus', events: ['A'], handler: () => Promise.resolve() }

@@ -111,7 +111,7 @@ describe('a local stack', () => {
     ['PUT', 'faults', '{"rulez":[],"rules":[]}', 400, 'rulez is []: Unrecognized key'],
     ['POST', 'invoke/doctor', undefined, 400, 'handler is "doctor"; allowed: relay, cleanup, monitor, migrate'],
     ['POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
-    ['GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; there are'],
+    ['GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; available routes:'],
   ])('%s /_local/%s %s responds with %i: %s', async (method, path, body, status, error) => {
     const answer = await call(path, method, body)
     expect(answer.status).toBe(status)

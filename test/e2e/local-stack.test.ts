@@ -161,7 +161,10 @@ describe('the console of the local stack', () => {
   it('keeps its page from calling the rest of the endpoint', async () => {
     const origin = new URL(address).origin
     const state = await send('GET', `${origin}/_local/state`, { origin })
-    expect([state.status, state.text]).toEqual([403, '{"message":"requests of web pages (with an Origin header) are refused"}'])
+    expect([state.status, state.text]).toEqual([
+      403,
+      '{"message":"requests from web pages (with an Origin header) are not allowed"}',
+    ])
   })
 })
 

@@ -172,5 +172,5 @@ test('the development script loads in a CommonJS project, and reports a missing 
 
   const started = run(path.resolve('node_modules/.bin/tsx'), ['dev.ts'], { cwd, env: { ...process.env, AWS_ENDPOINT_URL: '' } })
 
-  await expect(started).rejects.toThrow('must name a local stack')
+  await expect(started).rejects.toThrow('must point to a local stack')
 })

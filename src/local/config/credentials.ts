@@ -43,7 +43,7 @@ export function credentialEnvironment(
     if (value === '')
       refuse(
         `destinations.${name}`,
-        `needs its credentials in the environment variable ${destination.secretEnv}, which is not set`,
+        `requires credentials in the ${destination.secretEnv} environment variable, which is not set`,
       )
     environment[destination.secretEnv] = value
   }

@@ -51,13 +51,16 @@ export function planResources(destinations: StackConfig['destinations'], endpoin
     if (config.type === 'eventbridgev2')
       refuse(
         `destinations.${name}`,
-        'has type "eventbridgev2", but the local stack has no Custom Event Bus. In a copy of the file, make it ' +
-          '{ "type": "eventbridge", "create": {} }, which delivers the same envelope without order or deduplication',
+        'has type "eventbridgev2", but the local stack does not support Custom Event Buses. In a copy of the file, use ' +
+          '{ "type": "eventbridge", "create": {} }, which delivers the same envelope without ordering or deduplication',
       )
     const kind = kindOf(config)
     const settings = kind.toLocalSettings?.(config, resourcesFor(name)) ?? kind.toSettings(config)
     if (settings === undefined)
-      refuse(`destinations.${name}`, `has type "${config.type}", which the local stack cannot create. Name an existing one`)
+      refuse(
+        `destinations.${name}`,
+        `has type "${config.type}", which the local stack cannot create. Specify an existing resource`,
+      )
     if (config.type === 'sqs' && config.create !== undefined) {
       const queue = localName(name, undefined, config.create.order)
       created.set(queue, {
@@ -91,7 +94,7 @@ export function queueOf({ queues, created, buses, topics }: ResourcePlan, name: 
   const suffix = Object.hasOwn(buses, name) ? '-target' : Object.hasOwn(topics, name) ? '-subscriber' : ''
   const queue = Object.hasOwn(queues, name + suffix) ? queues[name + suffix] : undefined
   const allowed = Object.keys({ ...buses, ...topics, ...queues }).join(', ')
-  return queue ?? refuse('destination', `is ${JSON.stringify(name)}, but must be a queue, topic or bus of this stack: ${allowed}`)
+  return queue ?? refuse('destination', `is ${JSON.stringify(name)}, but must be a queue, topic or bus in this stack: ${allowed}`)
 }
 
 function localName(destination: string, arn: string | undefined, order?: 'fifo' | 'standard'): string {

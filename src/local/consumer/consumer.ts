@@ -50,7 +50,7 @@ const running = new Set<LocalConsumer>()
 export async function startLocalConsumer(options: LocalConsumerOptions): Promise<LocalConsumer> {
   const endpoint = process.env['AWS_ENDPOINT_URL']
   if (endpoint === undefined || !/^http:\/\/(127\.0\.0\.1|localhost):\d+\/?$/.test(endpoint))
-    refuse('AWS_ENDPOINT_URL', `is ${show(endpoint)}, but must name a local stack. Run: outbox local -- <your command>`)
+    refuse('AWS_ENDPOINT_URL', `is ${show(endpoint)}, but must point to a local stack. Run: outbox local -- <your command>`)
   checkOptions(options)
   const queue = await subscribe(endpoint, options)
 
@@ -62,7 +62,7 @@ export async function startLocalConsumer(options: LocalConsumerOptions): Promise
         if ((await handleBatch(queue, options)) > 0) continue
         lastProblem = ''
       } catch (error) {
-        if (String(error) !== lastProblem) report(options, `its queue cannot be reached: ${(lastProblem = String(error))}`)
+        if (String(error) !== lastProblem) report(options, `cannot reach the queue: ${(lastProblem = String(error))}`)
       }
       await systemClock.sleep(POLL_MS, stopped.signal)
     }
@@ -124,7 +124,7 @@ async function handleBatch(queue: ConsumerQueue, options: LocalConsumerOptions):
     else {
       await hide(record, 1)
       if (Number(record.attributes.ApproximateReceiveCount) >= queue.maxReceiveCount)
-        report(options, `message ${record.messageId} moves to ${queue.deadLetterQueueUrl}`)
+        report(options, `message ${record.messageId} failed too many times and will move to ${queue.deadLetterQueueUrl}`)
     }
   }
   return records.length

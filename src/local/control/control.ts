@@ -47,14 +47,17 @@ export async function control(stack: ControlledStack, request: ServiceRequest): 
     return invoke(stack, path.slice('/_local/invoke/'.length), request)
   return refuse(
     404,
-    `${route} does not exist; there are PUT, GET, DELETE /_local/faults, POST /_local/invoke/<handler>, GET /_local/state`,
+    `${route} does not exist; available routes: PUT, GET, DELETE /_local/faults, POST /_local/invoke/<handler>, GET /_local/state`,
   )
 }
 
 function setFaults(stack: ControlledStack, request: ServiceRequest): ServiceResponse {
   const body = parse(request)
   if (body === undefined)
-    return refuse(400, 'the body is not JSON; allowed: {"seed":1,"rules":[{"service":"sqs","fault":{"kind":"throttle"}}]}')
+    return refuse(
+      400,
+      'the body is not JSON; send an object such as {"seed":1,"rules":[{"service":"sqs","fault":{"kind":"throttle"}}]}',
+    )
   const checked = faultsSchema.safeParse(body)
   if (!checked.success) return refuse(400, firstProblem(checked.error, body))
   stack.faults.set(checked.data)
@@ -65,7 +68,7 @@ async function invoke(stack: ControlledStack, name: string, request: ServiceRequ
   const handler = HANDLERS.find((one) => one === name)
   if (handler === undefined) return refuse(400, `handler is "${name}"; allowed: ${HANDLERS.join(', ')}`)
   const event = request.body.length === 0 ? {} : parse(request)
-  if (event === undefined) return refuse(400, 'the body is not JSON; allowed: the event for the handler, or nothing')
+  if (event === undefined) return refuse(400, 'the body is not JSON; send the handler event as JSON, or omit the body')
   return json(200, await stack.invoke(handler, event))
 }
 

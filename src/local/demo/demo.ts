@@ -76,7 +76,7 @@ export async function demo(options: DemoOptions): Promise<DemoResult | undefined
 async function run(options: DemoOptions): Promise<DemoResult | undefined> {
   options.say('Starting a database, SQS and a relay on this machine ...')
   const stack = await startLocalStack({ port: 0, config, log: options.log, engine: options.engine })
-  options.say(`See it in your browser while it runs: ${consoleAddress(stack.description)}`)
+  options.say(`Follow along in your browser: ${consoleAddress(stack.description)}`)
   try {
     const database = await stack.databaseServer.open(stack.description.database)
     try {
@@ -99,10 +99,10 @@ async function play(scene: Scene): Promise<DemoResult | undefined> {
   const { trouble, say, stop, database, shop, orders, outageSeconds = OUTAGE_SECONDS } = scene
   if (orders !== 1) await followOrder(scene) // Warm up the relay.
   const { sql, message, tookMs } = await followOrder(scene)
-  say(`\nOne order. The shop sends this to its database:\n\n${indented(sql)}\n`)
+  say(`\nTo place an order, the shop runs this transaction:\n\n${indented(sql)}\n`)
   say(`${tookMs} ms after the COMMIT, another service receives this from SQS:\n\n${indented(message)}\n`)
 
-  say('Now 200 customers order, and things go wrong.\n\n  time  written  received     backlog')
+  say('Now 200 customers place orders while the demo injects failures.\n\n  time  written  received     backlog')
   const openedMs = performance.now()
   const tell = (text: string) => say(`${String(Math.round((performance.now() - openedMs) / 1000)).padStart(4)} s  ${text}`)
   const over = new AbortController()
@@ -147,7 +147,7 @@ async function followOrder({ shop, consumer, stop }: Scene) {
     if (performance.now() - committedMs > FIRST_ORDER_MS)
       throw new OutboxError(
         'DemoFailed',
-        `an order was not received within ${FIRST_ORDER_MS / 1000} s: --verbose shows the relay's log`,
+        `an order was not received within ${FIRST_ORDER_MS / 1000} s. To see the relay's logs, run with --verbose`,
       )
     await systemClock.sleep(5, stop)
   }
@@ -165,17 +165,17 @@ async function haveBadDay(scene: Scene, tell: (text: string) => void): Promise<v
   stack.faults.clear()
   tell('SQS is back.')
   const outage = await arrival(scene, down)
-  tell(`All orders are received, the first ones after ${outage.seconds.toFixed(1)} s.`)
+  tell(`All orders have arrived. The longest delay was ${outage.seconds.toFixed(1)} s.`)
 
   await wait(2)
   const killed = performance.now()
   // Don't wait if the number of orders is fixed because they may all be delivered already.
   const held = await killRelay(stack, scene.orders === undefined ? ARRIVAL_MS : 0, stop)
-  tell(`The relay is killed with ${held} events in flight. The next one starts.`)
+  tell(`The relay was killed with ${held} events in flight. A new relay is starting.`)
   await arrival(scene, killed) // Wait for the events that were in flight.
   const { late, seconds } = await arrival(scene, killed) // Then wait for the orders queued behind them.
   tell(
-    `They are received too. ${late} orders of the same customers were late, by ${seconds.toFixed(1)} s at most. Other customers were not affected.`,
+    `Those events arrived. ${late} orders from the same customers were up to ${seconds.toFixed(1)} s late. Other customers were not affected.`,
   )
 }
 

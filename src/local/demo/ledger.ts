@@ -46,10 +46,10 @@ export async function readLedger(database: PlainSql): Promise<Ledger> {
 /** Returns one message per violated delivery guarantee. */
 export function brokenPromises({ written, delivered, lost, outOfOrder, rolledBack }: Ledger): readonly string[] {
   return [
-    written === 0 ? 'no order was written' : '',
-    delivered === written ? '' : `${written} events were written, and ${delivered} delivered`,
+    written === 0 ? 'no orders were written' : '',
+    delivered === written ? '' : `${written} events were written, but ${delivered} were delivered`,
     lost === 0 ? '' : `${lost} orders were never received`,
-    outOfOrder === 0 ? '' : `${outOfOrder} orders were received after a later one of their customer`,
+    outOfOrder === 0 ? '' : `${outOfOrder} orders were received after a later order from the same customer`,
     rolledBack === 0 ? '' : `${rolledBack} orders were received although they were rolled back`,
   ].filter((sentence) => sentence !== '')
 }
@@ -60,7 +60,7 @@ export function ledgerText(ledger: Ledger): string {
   const lines = [
     ['written', ledger.written, 'orders, each with its event'],
     ['delivered', ledger.delivered, 'events that SQS confirmed'],
-    ['received', ledger.received, 'orders that the other service has'],
+    ['received', ledger.received, 'orders that reached the other service'],
     ['lost', ledger.lost, ''],
     ['out of order', ledger.outOfOrder, "among each customer's orders"],
   ] as const

@@ -60,12 +60,12 @@ async function serve(
     // Keep web pages away from the database. Browsers send this header on cross-origin requests, but SDKs never do. The console
     // is exempt because it validates the origin itself.
     if (incoming.headers.origin !== undefined && !isConsole(incoming.url ?? '')) {
-      answer(outgoing, 403, { message: 'requests of web pages (with an Origin header) are refused' })
+      answer(outgoing, 403, { message: 'requests from web pages (with an Origin header) are not allowed' })
       return
     }
     const body = await readBody(incoming, MAX_BODY_BYTES)
     if (body === undefined) {
-      answer(outgoing, 413, { message: `the request has more than ${MAX_BODY_BYTES} bytes` })
+      answer(outgoing, 413, { message: `the request exceeds the limit of ${MAX_BODY_BYTES} bytes` })
       return
     }
     const headers = Object.fromEntries(

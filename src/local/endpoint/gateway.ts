@@ -64,7 +64,7 @@ export function createGateway(
     async handle(request) {
       const call = identify(request)
       if (call === undefined) {
-        const message = `nothing here serves ${request.method} ${request.path}: only RDS Data API, SQS (JSON protocol), SNS, EventBridge, Secrets Manager, STS, invocations of Lambda, one-time schedules and /_local/`
+        const message = `${request.method} ${request.path} is not supported. The local stack only supports the RDS Data API, SQS (JSON protocol), SNS, EventBridge, Secrets Manager, STS, Lambda invocations, one-time schedules and /_local/`
         return { status: 404, headers: { 'content-type': 'application/json' }, body: JSON.stringify({ message }) }
       }
       const name = `${call.service}.${call.operation}`

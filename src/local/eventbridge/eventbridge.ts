@@ -25,14 +25,17 @@ export function createEventBridge(sqs: Pick<Sqs, 'deliver'>, invoke: InvokeFunct
       return
     }
     const problem = await sqs.deliver(nameOf(target.Arn), envelope, target.SqsParameters?.MessageGroupId)
-    if (problem !== undefined) log(`EventBridge: target ${target.Arn} refused an event: ${problem}`)
+    if (problem !== undefined) log(`EventBridge: target ${target.Arn} rejected an event: ${problem}`)
   }
 
   async function run(operation: string, body: Readonly<Record<string, unknown>>): Promise<unknown> {
     if (operation === 'PutEvents') return putEvents(body, buses, deliver)
     const known = OPERATIONS[operation]
     if (known === undefined)
-      throw new ServiceError('UnknownOperationException', `the local stack has no EventBridge operation ${operation}`)
+      throw new ServiceError(
+        'UnknownOperationException',
+        `the local stack does not support the EventBridge ${operation} operation`,
+      )
     return known(buses, body)
   }
 

@@ -132,7 +132,7 @@ function targetOf(target: unknown): Target {
   if (!NAME.test(id)) throw validation(`Value "${id}" at 'targets.id' must match ${NAME.source}`)
   const arn = text(Arn)
   if (!/^arn:aws:sqs:/.test(arn) && !isFunctionArn(arn))
-    throw validation(`Target ${id}: the local stack delivers to SQS queues and to functions of its own only, not to "${arn}"`)
+    throw validation(`Target ${id}: the local stack only delivers to SQS queues and its built-in functions, not to "${arn}"`)
   const [other] = Object.keys(rest)
   if (other !== undefined) throw validation(`Target ${id}: ${other} is not supported by the local stack`)
   const group = isObject(SqsParameters) ? text(SqsParameters['MessageGroupId']) : ''

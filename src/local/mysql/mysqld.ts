@@ -21,12 +21,12 @@ export async function findMysqld(identity?: Identity): Promise<string> {
     if (identity === undefined || (await isOpenToOthers(dirname(found)))) return found
     throw new OutboxError(
       'MysqlMissing',
-      `MySQL does not run as root, and other users lack permission to access ${dirname(found)}: put mysqld elsewhere`,
+      `MySQL cannot run as root, and other users do not have permission to access ${dirname(found)}: install mysqld in a directory that they can access`,
     )
   }
   throw new OutboxError(
     'MysqlMissing',
-    'there is no mysqld on the PATH: install MySQL 8.0.31 or later, or let outbox local use a running server: --mysql-url mysql://user:password@host:port',
+    'there is no mysqld on the PATH: install MySQL 8.0.31 or later, or connect outbox local to a running server with --mysql-url mysql://user:password@host:port',
   )
 }
 

@@ -18,7 +18,7 @@ export interface RemoteSecrets {
  */
 export function createRemoteSecrets(endpoint: string): RemoteSecrets {
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {
-    const allowed = 'a URL, as http://127.0.0.1:4600'
+    const allowed = 'a URL, such as http://127.0.0.1:4600'
     throw new ConfigurationError('secretsEndpoint', `secretsEndpoint is "${endpoint}"; allowed: ${allowed}`)
   }
   const { AWS_REGION: region = REGION, AWS_ACCESS_KEY_ID: accessKeyId } = process.env

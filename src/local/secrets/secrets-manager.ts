@@ -140,7 +140,7 @@ export function createSecretsManager({ rotate, log }: SecretsManagerOptions): Se
         if (run === undefined || !isObject(body))
           throw new ServiceError(
             'InvalidRequestException',
-            `the local stack has no Secrets Manager operation ${operation} for this body`,
+            `the local stack does not support the Secrets Manager ${operation} operation, or the request body is not a JSON object`,
           )
         return Promise.resolve(jsonAnswer('secretsmanager', run(body)))
       } catch (error) {

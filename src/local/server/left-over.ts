@@ -27,8 +27,8 @@ export async function endLeftOverServer(dataDirectory: string, { pidFile, signal
   }
   const owner = Number(/outbox-database-(\d+)-/.exec(command)?.[1])
   if (owner > 0 && (await childrenOf(owner)).includes(pid)) {
-    const help = 'stop that one first, or name another directory'
-    throw new ConfigurationError('data', `--data: ${dataDirectory} is in use by the local stack of process ${owner}: ${help}`)
+    const help = 'stop that stack first, or specify another directory'
+    throw new ConfigurationError('data', `--data: ${dataDirectory} is in use by the local stack in process ${owner}: ${help}`)
   }
   process.kill(pid, signals[0])
   const giveUpAt = performance.now() + END_TIMEOUT_MS

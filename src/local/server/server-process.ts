@@ -87,7 +87,7 @@ async function untilReady(program: ServerProgram, site: Site, port: number, isDo
   for (;;) {
     try {
       if ((await program.dataDirectoryAt(port)) === site.dataDirectory) return
-      throw new Error('another server answers there')
+      throw new Error('another server is listening on that port')
     } catch (error) {
       if (isDown() || performance.now() > giveUpAt) throw error
       await delay(20)

@@ -30,7 +30,7 @@ export interface StartedServer extends Pick<LocalDatabaseServer, 'stop' | 'crash
  * @throws OutboxError `DatabaseFailed` if the server can't start.
  */
 export async function startServer(program: ServerProgram, options: ServerOptions): Promise<StartedServer> {
-  if (process.platform === 'win32') throw failed('the local database needs Linux or macOS, so on Windows run this in WSL')
+  if (process.platform === 'win32') throw failed('the local database requires Linux or macOS. On Windows, use WSL')
   const identity = await identityFor(options.dataDirectory)
   const temporary = await mkdtemp(join(await temporaryRoot(identity), ownedBy(process.pid)))
   const dataDirectory = resolve(options.dataDirectory ?? join(temporary, 'data'))
@@ -79,7 +79,7 @@ async function prepareDataDirectory(
   const present = await readdir(dataDirectory)
   if (present.includes(program.mark)) return
   if (present.length > 0) {
-    throw failed(`${dataDirectory} is neither empty nor a ${program.name} data directory: name another one`)
+    throw failed(`${dataDirectory} is neither empty nor a ${program.name} data directory: specify another directory`)
   }
   if (identity !== undefined) await chown(dataDirectory, identity.uid, identity.gid)
   try {

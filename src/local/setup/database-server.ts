@@ -32,7 +32,7 @@ export async function startDatabaseServer(options: DatabaseServerOptions): Promi
   if (mysqlUrl !== undefined && (engine !== 'mysql' || dataDirectory !== undefined))
     throw new ConfigurationError(
       'mysqlUrl',
-      `--mysql-url cannot be combined with --data or --engine postgres, because it names a running MySQL server`,
+      `--mysql-url cannot be combined with --data or --engine postgres because it connects to an existing MySQL server`,
     )
   if (mysqlUrl !== undefined) return existingMysql(mysqlUrl)
   return engine === 'mysql' ? startMysql({ dataDirectory }) : startPostgres({ dataDirectory, passwordsOf: FUNCTION_USERS })

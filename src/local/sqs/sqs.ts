@@ -115,7 +115,7 @@ export function createSqs(fauxqs: Fauxqs): Sqs {
         MessageBody: body,
         ...(groupId === undefined ? {} : { MessageGroupId: groupId }),
       }
-      if (CONTENT.test(body)) return 'the body has characters that SQS refuses'
+      if (CONTENT.test(body)) return 'the body contains characters that SQS does not allow'
       const answer = await call('SendMessage', message)
       return answer.status === 200 ? undefined : answer.body.toString()
     },

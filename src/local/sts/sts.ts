@@ -6,7 +6,7 @@ export const sts: LocalService = {
   handle(request) {
     const action = formOf(request).get('Action') ?? ''
     if (action !== 'GetCallerIdentity') {
-      const message = `the local stack has no STS operation ${action}`
+      const message = `the local stack does not support the STS ${action} operation`
       return Promise.resolve(errorAnswer('sts', { name: 'InvalidAction', status: 400, message }))
     }
     const [, accessKeyId] = /Credential=([^/,\s]+)\//.exec(request.headers['authorization'] ?? '') ?? []

@@ -25,7 +25,7 @@ const read = async () => {
 }
 
 it("the demo's ledger detects each kind of violation", async () => {
-  expect((await read()).broken).toEqual(['no order was written'])
+  expect((await read()).broken).toEqual(['no orders were written'])
 
   // 3 is another customer's; 1 comes twice, which is allowed, and its second time is not out of order
   for (const [id, customer] of [
@@ -52,7 +52,7 @@ it("the demo's ledger detects each kind of violation", async () => {
   expect(good.text).toMatch(/\nNothing was lost, and each customer's orders were received in order\.$/)
 
   await write(4, 7)
-  expect((await read()).broken).toEqual(['4 events were written, and 3 delivered', '1 orders were never received'])
+  expect((await read()).broken).toEqual(['4 events were written, but 3 were delivered', '1 orders were never received'])
   await deliver()
   const lost = await read()
   expect(lost.broken).toEqual(['1 orders were never received'])
@@ -62,7 +62,7 @@ it("the demo's ledger detects each kind of violation", async () => {
   await deliver()
   await receive(5)
   await receive(4)
-  expect((await read()).broken).toEqual(['1 orders were received after a later one of their customer'])
+  expect((await read()).broken).toEqual(['1 orders were received after a later order from the same customer'])
 
   await receive(6)
   expect((await read()).broken).toContain('1 orders were received although they were rolled back')

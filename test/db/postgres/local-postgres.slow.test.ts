@@ -131,7 +131,7 @@ describe('a server with a data directory', () => {
   it('rejects a directory that is in use, and accepts one with a stale pid file', async () => {
     const dataDirectory = join(scratch, 'used')
     const first = await start({ dataDirectory })
-    const refusal = `--data: ${dataDirectory} is in use by the local stack of process ${process.pid}: stop that one first`
+    const refusal = `--data: ${dataDirectory} is in use by the local stack in process ${process.pid}: stop that stack first`
     await expect(startPostgres({ dataDirectory })).rejects.toThrow(refusal)
     expect(await query(first.url(), 'SELECT 1 AS one')).toEqual([{ one: 1 }])
     await first.stop()

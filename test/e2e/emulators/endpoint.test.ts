@@ -32,7 +32,7 @@ describe('the local AWS endpoint', () => {
     expect(services.calls()['sqs.ListQueues']).toBe(1)
     const answer = await fetch(`${services.endpoint.url}/bucket/key`)
     expect(answer.status).toBe(404)
-    expect(await answer.text()).toContain('nothing here serves GET /bucket/key')
+    expect(await answer.text()).toContain('GET /bucket/key is not supported')
   })
 
   it('rejects every request from a web page', async () => {
@@ -40,7 +40,7 @@ describe('the local AWS endpoint', () => {
     const answer = await fetch(`${services.endpoint.url}/Execute`, { method: 'POST', headers, body: '{}' })
     expect([answer.status, await answer.text()]).toEqual([
       403,
-      '{"message":"requests of web pages (with an Origin header) are refused"}',
+      '{"message":"requests from web pages (with an Origin header) are not allowed"}',
     ])
   })
 

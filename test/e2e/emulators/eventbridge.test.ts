@@ -145,7 +145,7 @@ describe('the EventBridge emulator', () => {
     })
     const stream = [{ Id: 's', Arn: 'arn:aws:kinesis:us-east-1:000000000000:stream/s' }]
     await expect(client.send(new PutTargetsCommand({ EventBusName: 'orders', Rule: 'all', Targets: stream }))).rejects.toThrow(
-      'delivers to SQS queues and to functions of its own only, not to "arn:aws:kinesis',
+      'only delivers to SQS queues and its built-in functions, not to "arn:aws:kinesis',
     )
   })
 

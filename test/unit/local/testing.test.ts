@@ -29,7 +29,7 @@ test('fails for an invalid event, a write that is not awaited, and a write after
   const tx = Object.freeze({}) as ReturnType<typeof stub>
   await expect(recordTransaction(tx, () => outbox.write(tx, [{ eventType: '', payload: {} }]))).rejects.toThrow('eventType')
   const unawaited = () => Promise.resolve(void outbox.write(tx, [orderPlaced(order)]))
-  await expect(recordTransaction(tx, unawaited)).rejects.toThrow('await it')
+  await expect(recordTransaction(tx, unawaited)).rejects.toThrow('await the call')
   await expect(outbox.write(tx, [orderPlaced(order)])).rejects.toThrow('not an open transaction')
   expect(() => receivedEvent({ eventType: 'A', payload: new Map() })).toThrow('Map')
 })
