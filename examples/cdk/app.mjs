@@ -1,4 +1,4 @@
-// Two services, each with an outbox of its own, on one new cluster: npx --no-install cdk deploy --app 'node app.mjs'
+// Two services with separate outboxes on one new cluster. To deploy: npx --no-install cdk deploy --app 'node app.mjs'
 import { App, Stack } from 'aws-cdk-lib'
 import { SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
 import { EventBus } from 'aws-cdk-lib/aws-events'

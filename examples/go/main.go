@@ -1,4 +1,4 @@
-// An order and its event in one transaction, with database/sql. On PostgreSQL.
+// Writes an order and its event in one PostgreSQL transaction using database/sql.
 //
 //	DATABASE_URL=postgres://... go run .
 package main
@@ -14,13 +14,13 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 )
 
-// OrderCreated is the payload of the event of the same name.
+// OrderCreated is the payload for the OrderCreated event.
 type OrderCreated struct {
 	OrderID  int64  `json:"orderId"`
 	Customer string `json:"customer"`
 }
 
-// PlaceOrder writes both rows. They are there once tx commits.
+// PlaceOrder writes the order and its event. Both take effect when tx commits.
 func PlaceOrder(ctx context.Context, tx *sql.Tx, customer string) error {
 	order := OrderCreated{Customer: customer}
 	err := tx.QueryRowContext(ctx, `INSERT INTO orders (customer) VALUES ($1) RETURNING id`, customer).Scan(&order.OrderID)
@@ -31,11 +31,11 @@ func PlaceOrder(ctx context.Context, tx *sql.Tx, customer string) error {
 	if err != nil {
 		return err
 	}
-	// The event comes last: other events of its ordering key wait until the commit.
+	// Write the event last because its ordering key stays locked until the commit.
 	key := fmt.Sprintf("order-%d", order.OrderID)
 	_, err = tx.ExecContext(ctx,
 		`INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, payload) VALUES ($1, $2, $3, $4)`,
-		"OrderCreated", key, key, string(payload)) // a []byte would travel as bytea
+		"OrderCreated", key, key, string(payload)) // A []byte would be sent as bytea.
 	return err
 }
 
@@ -58,7 +58,7 @@ func main() {
 		if cardIsGood {
 			err = tx.Commit()
 		} else {
-			err = tx.Rollback() // neither this order nor its event exists
+			err = tx.Rollback() // Discards both the order and its event.
 		}
 		if err != nil {
 			log.Fatal(err)

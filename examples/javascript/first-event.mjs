@@ -1,10 +1,10 @@
-// Writes one event into the outbox of `outbox local`, and waits for the message.
+// Writes an event to the local stack (`outbox local`) and waits for it to be delivered.
 //
 //   node first-event.mjs          (after the `export` lines that `outbox local` prints)
 import { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { createDataApiDatabase, createOutbox } from 'aurora-outbox-relay/data-api'
 
-// The AWS SDK's own client would resend a statement whose response was lost, and so store the event twice. This one does not.
+// Unlike the AWS SDK client, this client doesn't resend a statement after a lost response, which could store the event twice.
 const database = createDataApiDatabase({
   resourceArn: process.env.OUTBOX_CLUSTER_ARN,
   secretArn: process.env.OUTBOX_SECRET_ARN,
@@ -14,7 +14,7 @@ const outbox = createOutbox()
 
 await database.transaction((tx) => outbox.write(tx, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }]))
 
-// everything on the local event bus arrives in this queue too
+// This queue receives every event on the local event bus.
 const QueueUrl = `${process.env.AWS_ENDPOINT_URL}/000000000000/bus-target`
 const sqs = new SQSClient()
 const { Messages = [] } = await sqs.send(new ReceiveMessageCommand({ QueueUrl, WaitTimeSeconds: 10 }))

@@ -1,8 +1,8 @@
-// An order and its event in one transaction, through the RDS Data API.
+// Writes an order and its event in one transaction using the RDS Data API.
 //
 //   OUTBOX_CLUSTER_ARN=... OUTBOX_SECRET_ARN=... OUTBOX_DATABASE=... node place-order.mjs 42 7 19.90
 //
-// Endpoint, region and credentials come from where every AWS SDK takes them, AWS_ENDPOINT_URL included.
+// The endpoint, region and credentials come from the standard AWS SDK configuration, including AWS_ENDPOINT_URL.
 import { createDataApiDatabase, createOutbox } from 'aurora-outbox-relay/data-api'
 
 const database = createDataApiDatabase({
@@ -19,7 +19,7 @@ const [eventId] = await database.transaction(async (tx) => {
     'INSERT INTO orders (id, customer_id, total) VALUES (CAST(:id AS bigint), CAST(:customer AS bigint), CAST(:total AS numeric))',
     { id: orderId, customer: customerId, total },
   )
-  // last, because other writers of this ordering key wait until the commit
+  // Write the event last because its ordering key stays locked until the commit.
   return outbox.write(tx, [
     {
       eventType: 'OrderCreated',

@@ -5,7 +5,7 @@ namespace App\Actions;
 
 use Illuminate\Support\Facades\DB;
 
-/** Laravel: a consumer that counts a customer's orders. A message may come twice, the order counts once. */
+/** An idempotent Laravel consumer that counts orders per customer and ignores duplicates. */
 final class CountOrder
 {
     public function __invoke(string $message): void
@@ -18,7 +18,7 @@ final class CountOrder
                 'event_id' => $event['id'],
                 'replay_id' => $event['replayid'] ?? '',
             ]);
-            if ($inserted === 0) return; // handled before
+            if ($inserted === 0) return; // Already processed.
 
             DB::table('customers')->where('name', $event['data']['customer'])->increment('orders');
         }, attempts: 3);

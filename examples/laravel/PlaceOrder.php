@@ -7,7 +7,7 @@ use App\Models\Order;
 use Illuminate\Support\Carbon;
 use Illuminate\Support\Facades\DB;
 
-/** Laravel: an order and its events in one transaction. */
+/** Writes an order and its events in one transaction using Laravel. */
 final class PlaceOrder
 {
     public function __invoke(string $customer, string $total): Order
@@ -18,13 +18,13 @@ final class PlaceOrder
             $key = "order-{$order->id}";
             $payload = json_encode(['orderId' => $order->id, 'customer' => $customer], JSON_UNESCAPED_UNICODE | JSON_THROW_ON_ERROR);
             $inThreeDays = Carbon::now('UTC')->addDays(3);
-            // The events come last, all of them in one statement.
+            // Write the events last, in a single statement.
             DB::table('outbox.events')->insert([
                 ['event_type' => 'OrderCreated', 'aggregate_id' => $order->id, 'ordering_key' => $key, 'available_at' => null, 'payload' => $payload],
                 ['event_type' => 'ReviewWanted', 'aggregate_id' => $order->id, 'ordering_key' => null, 'available_at' => $inThreeDays, 'payload' => $payload],
             ]);
 
             return $order;
-        }, attempts: 3); // all of it runs again if another transaction was in the way
+        }, attempts: 3); // Retry the whole transaction after a deadlock or lock timeout.
     }
 }

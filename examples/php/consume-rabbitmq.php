@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// A worker that counts orders from a RabbitMQ queue, with php-amqplib. The relay publishes to the exchange "orders".
+// A worker that counts orders from a RabbitMQ queue using php-amqplib. The relay publishes to the "orders" exchange.
 //
 //   AMQP_URL=amqp://guest:guest@localhost:5672 DB_DSN='mysql:host=...;dbname=shop;charset=utf8mb4' DB_USER=shop DB_PASSWORD=... \
 //     php consume-rabbitmq.php
@@ -10,7 +10,7 @@ use PhpAmqpLib\Connection\AMQPConnectionConfig;
 use PhpAmqpLib\Connection\AMQPConnectionFactory;
 use PhpAmqpLib\Message\AMQPMessage;
 
-require is_file('vendor/autoload.php') ? 'vendor/autoload.php' : 'PhpAmqpLib/autoload.php'; // Composer's, or Debian's
+require is_file('vendor/autoload.php') ? 'vendor/autoload.php' : 'PhpAmqpLib/autoload.php'; // Composer or Debian package
 require __DIR__ . '/place-order.php';
 require __DIR__ . '/count-order.php';
 
@@ -34,7 +34,7 @@ $channel->queue_bind('order-counter', 'orders', 'OrderCreated');
 $channel->basic_qos(0, 10, false);
 echo "Waiting for orders\n";
 
-// An exception ends the worker before the acknowledgement, so RabbitMQ delivers the message again.
+// An exception stops the worker before it acknowledges the message, so RabbitMQ redelivers it.
 $channel->basic_consume('order-counter', callback: function (AMQPMessage $message) use ($db): void {
     transaction($db, fn () => countOrder($db, $message->getBody()));
     $message->ack();

@@ -2,9 +2,9 @@
 declare(strict_types=1);
 
 /**
- * PDO: a consumer that counts a customer's orders. A message may come twice, the order counts once.
+ * An idempotent PDO consumer that counts orders per customer and ignores duplicates.
  *
- *   transaction($db, fn () => countOrder($db, $message)); // the function transaction is in place-order.php
+ *   transaction($db, fn () => countOrder($db, $message)); // transaction() is defined in place-order.php
  */
 function countOrder(PDO $db, string $message): void
 {

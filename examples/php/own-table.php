@@ -2,8 +2,8 @@
 declare(strict_types=1);
 
 /**
- * PDO on MySQL: a service with an outbox table of its own, which knows nothing of the relay.
- * own-table.sql has the table, and the command that adopts it.
+ * A PDO service on MySQL that writes to its existing outbox table and isn't aware of the relay.
+ * See own-table.sql for the table definition and the command to adopt it.
  *
  *   $db->beginTransaction();
  *   placeOrderInOwnTable($db, 'Zoë', '19.90');

@@ -1,4 +1,4 @@
--- The outbox table of own-table.php, on MySQL. Stop its poller, and adopt it:
+-- The MySQL outbox table for own-table.php. Stop its poller, then adopt the table:
 --
 --   outbox adopt --table outbox_messages --map ordering_key=customer --pending "status = 'pending'" --mark "status = 'sent'"
 CREATE TABLE outbox_messages (

@@ -2,7 +2,7 @@
 declare(strict_types=1);
 
 /**
- * PDO: an order and its events in one transaction. On MySQL or PostgreSQL.
+ * Writes an order and its events in one transaction using PDO, on MySQL or PostgreSQL.
  *
  *   $db = new PDO('mysql:host=...;dbname=shop;charset=utf8mb4', $user, $password);
  *   transaction($db, fn () => placeOrder($db, 42, 'Zoë', '19.90'));
@@ -12,14 +12,14 @@ function placeOrder(PDO $db, int $id, string $customer, string $total): void
     $db->prepare('INSERT INTO orders (id, customer, total) VALUES (?, ?, ?)')->execute([$id, $customer, $total]);
 
     $payload = json_encode(['orderId' => $id, 'customer' => $customer], JSON_UNESCAPED_UNICODE | JSON_THROW_ON_ERROR);
-    $inThreeDays = gmdate('Y-m-d H:i:s', time() + 3 * 86400); // UTC. PostgreSQL wants to be told: 'Y-m-d H:i:s+00'
-    // The events come last, all of them in one statement.
+    $inThreeDays = gmdate('Y-m-d H:i:s', time() + 3 * 86400); // UTC. On PostgreSQL, include the offset: 'Y-m-d H:i:s+00'
+    // Write the events last, in a single statement.
     $db->prepare('INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, available_at, payload)
                   VALUES (?, ?, ?, ?, ?), (?, ?, ?, ?, ?)')
         ->execute(['OrderCreated', $id, "order-$id", null, $payload, 'ReviewWanted', $id, null, $inThreeDays, $payload]);
 }
 
-/** Runs $work in a transaction, and all of it again if another transaction was in the way. */
+/** Runs $work in a transaction and retries it if it conflicts with another transaction. */
 function transaction(PDO $db, callable $work, int $attempts = 3): mixed
 {
     for ($attempt = 1; ; $attempt++) {
@@ -29,9 +29,9 @@ function transaction(PDO $db, callable $work, int $attempts = 3): mixed
             $db->commit();
             return $result;
         } catch (Throwable $error) {
-            if ($db->inTransaction()) $db->rollBack(); // the events go with the order: nobody ever sees them
+            if ($db->inTransaction()) $db->rollBack(); // This also discards the events, so they're never published.
             [$state, $code] = $error instanceof PDOException ? $error->errorInfo : ['', 0];
-            $inTheWay = str_starts_with($state, '40') || $code === 1205; // a deadlock, or MySQL waited too long for a lock
+            $inTheWay = str_starts_with($state, '40') || $code === 1205; // Deadlock, serialization failure or MySQL lock timeout
             if (!$inTheWay || $attempt === $attempts) throw $error;
         }
     }

@@ -1,4 +1,4 @@
-"""SQLAlchemy: a consumer that counts a customer's orders. A message may come twice, the order counts once.
+"""An idempotent SQLAlchemy consumer that counts orders per customer and ignores duplicates.
 
 DATABASE_URL=postgresql+psycopg://... python count_order.py '<message>'
 """

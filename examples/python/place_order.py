@@ -1,4 +1,4 @@
-"""SQLAlchemy: an order and its event in one transaction. On PostgreSQL or MySQL.
+"""Writes an order and its event in one transaction using SQLAlchemy, on PostgreSQL or MySQL.
 
 DATABASE_URL=postgresql+psycopg://... python place_order.py
 """
@@ -29,8 +29,8 @@ NEW_EVENT = text("""
 def place_order(session: Session, customer: str) -> Order:
     order = Order(customer=customer)
     session.add(order)
-    session.flush()  # now the order has its id
-    # The event comes last: other events of its ordering key wait until the commit.
+    session.flush()  # Assigns the order's ID.
+    # Write the event last because its ordering key stays locked until the commit.
     session.execute(NEW_EVENT, {
         "event_type": "OrderCreated",
         "aggregate_id": f"order-{order.id}",
@@ -51,4 +51,4 @@ if __name__ == "__main__":
             place_order(session, "Zoë 📦")
             raise RuntimeError("the card was refused")
     except RuntimeError:
-        pass  # neither this order nor its event exists
+        pass  # Both the order and its event were rolled back.

@@ -13,7 +13,7 @@ await migrate()
 await startLocalConsumer({ name: 'stock', from: 'bus', events: [orderPlaced], handler: stock })
 await startLocalConsumer({ name: 'warehouse', from: 'ordered', events: [orderPlaced], handler: warehouse, maxReceiveCount: 120 })
 
-// This stands in for the function's URL.
+// Emulate the order service's function URL.
 const port = Number(process.env.PORT ?? 3000)
 createServer(async (request, response) => {
   try {

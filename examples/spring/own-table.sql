@@ -1,4 +1,4 @@
--- The outbox table of OwnTableOrderService, on PostgreSQL. Stop its poller, and adopt it:
+-- The PostgreSQL outbox table for OwnTableOrderService. Stop its poller, then adopt the table:
 --
 --   outbox adopt --table outbox_messages --map event_type=type --map ordering_key=customer \
 --     --pending "sent_at IS NULL" --mark "sent_at = now()"

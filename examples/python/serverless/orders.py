@@ -8,7 +8,7 @@ from outbox import Transaction, transaction, write_event
 
 
 def place_order(tx: Transaction, order_id: str, sku: str, quantity: int) -> None:
-    # The caller chooses the id, so a repeated request or transaction finds the order, and writes no second event.
+    # The caller chooses the ID, so a retry finds the existing order and doesn't write a second event.
     inserted = tx.execute(
         "INSERT INTO orders (id, sku, quantity) VALUES (CAST(:id AS uuid), :sku, :quantity) ON CONFLICT DO NOTHING",
         id=order_id,

@@ -1,4 +1,4 @@
-"""Transactions, events and the inbox through the RDS Data API, on Aurora PostgreSQL. Copy this file, and change it as you like."""
+"""Transaction, outbox and inbox helpers for the RDS Data API on Aurora PostgreSQL. Copy this file and adapt it as needed."""
 
 import json
 import os
@@ -20,12 +20,12 @@ CLUSTER = {"resourceArn": os.environ["OUTBOX_CLUSTER_ARN"], "secretArn": os.envi
 DATABASE = os.environ["OUTBOX_DATABASE"]
 TIMEOUT_SECONDS = 5
 
-# By default, boto3 resends a statement whose response was lost, and the statement then runs twice.
+# Disable retries. By default, boto3 resends a statement after a lost response, which can run it twice.
 timeouts = Config(connect_timeout=2, read_timeout=TIMEOUT_SECONDS)
 rds = boto3.client("rds-data", config=timeouts.merge(Config(retries={"total_max_attempts": 1})))
-# A rollback may run twice. If it did not arrive, the transaction would keep its locks for three minutes.
+# Rollbacks are safe to retry. A lost rollback would leave the transaction holding its locks for three minutes.
 retrying_rds = boto3.client("rds-data", config=timeouts.merge(Config(retries={"mode": "standard"})))
-# The Data API refuses a rollback while a statement runs, so the database must give up before boto3 does.
+# The Data API rejects a rollback while a statement is running, so the database must time out before boto3 does.
 SET_TIMEOUTS = (
     f"SELECT set_config('lock_timeout', '{TIMEOUT_SECONDS - 2}s', true),"
     f" set_config('statement_timeout', '{TIMEOUT_SECONDS - 1}s', true)"
@@ -38,12 +38,12 @@ TRANSIENT_ERRORS = {
     "TransactionNotFoundException",
 }
 TRANSIENT_SQLSTATES = {"40001", "40P01", "55P03"}  # a serialization failure, a deadlock and a lock timeout
-# These say that a column, a table, a function or a permission is missing. Their messages have names, and no values.
+# Errors for a missing column, table, function or permission. They're safe to log because they contain names but no values.
 NAMING_SQLSTATES = {"42703", "42P01", "42883", "42501"}
 
 
 class DatabaseError(Exception):
-    """Names a failure without the database's message, if that can quote a payload."""
+    """A database failure. Omits the database's message if it could contain payload data."""
 
     def __init__(self, name: str, *, is_transient: bool) -> None:
         super().__init__(name)
@@ -75,7 +75,7 @@ def to_field(value: Value) -> dict[str, Any]:
             return {"longValue": value}
         case str():
             return {"stringValue": value}
-    # The error of boto3 would quote the value.
+    # Fail here because boto3's validation error would include the value.
     raise TypeError(f"a parameter is a {type(value).__name__}: pass a string, and cast it in the SQL")
 
 
@@ -89,11 +89,11 @@ class Transaction:
         self.failure: DatabaseError | None = None
 
     def execute(self, sql: str, **values: Value) -> int:
-        """Runs a statement, and returns how many rows it has changed. With RETURNING, the Data API reports 0, so use `query`."""
+        """Runs a statement and returns the number of changed rows. With RETURNING, the Data API reports 0, so use `query`."""
         return int(self._run(sql, values)["numberOfRecordsUpdated"])
 
     def query(self, sql: str, **values: Value) -> list[dict[str, Any]]:
-        """Runs a statement, and returns its rows."""
+        """Runs a statement and returns its rows."""
         result = self._run(sql, values, includeResultMetadata=True)
         names = [column["label"] for column in result["columnMetadata"]]
         return [dict(zip(names, map(from_field, record), strict=True)) for record in result["records"]]
@@ -111,13 +111,13 @@ class Transaction:
             raise
 
     def commit(self) -> None:
-        # After an error that the caller has caught, the Data API would report a commit and keep nothing.
+        # Re-raise any error that the caller caught. Otherwise, the Data API would report a commit without saving anything.
         if self.failure:
             raise self.failure
         call(rds.commit_transaction, transactionId=self.id)
 
     def rollback(self) -> None:
-        # A statement whose connection broke may still be running, and the Data API refuses a rollback until it has ended.
+        # A statement may still be running after a dropped connection, and the Data API rejects rollbacks until it finishes.
         for _ in range(TIMEOUT_SECONDS):
             try:
                 call(retrying_rds.rollback_transaction, transactionId=self.id)
@@ -129,14 +129,14 @@ class Transaction:
 
 
 def transaction(work: Callable[[Transaction], Result], context: LambdaContext) -> Result:
-    """Runs `work` in a transaction, and again after a transient failure, while the function has time left.
+    """Runs `work` in a transaction and retries transient failures while the function has time left.
 
-    A commit whose response was lost may have succeeded. `work` must therefore notice that it has already been committed, as an
-    INSERT with ON CONFLICT DO NOTHING does, and `is_first_time`.
+    `work` must be idempotent because a commit can succeed even if its response is lost. To detect an earlier commit, use
+    INSERT with ON CONFLICT DO NOTHING, or call `is_first_time`.
     """
     attempt = 0
     failure = DatabaseError("the function has too little time left", is_transient=True)
-    # There must be time for a statement that times out, and for the rollback.
+    # Leave enough time for a statement to time out and for the rollback.
     while context.get_remaining_time_in_millis() > 2 * TIMEOUT_SECONDS * 1000:
         tx = None
         try:
@@ -159,7 +159,7 @@ def transaction(work: Callable[[Transaction], Result], context: LambdaContext) -
 def write_event(
     tx: Transaction, event_type: str, payload: dict[str, Any], ordering_key: str | None = None, aggregate_id: str | None = None
 ) -> None:
-    """Writes an event. Call it last, because other writers of the ordering key wait until the commit.
+    """Writes an event. Call this last because the ordering key stays locked until the commit.
 
     `outbox list --aggregate` finds the event by its `aggregate_id`.
     """
@@ -174,8 +174,8 @@ def write_event(
 
 
 def is_first_time(tx: Transaction, consumer: str, event: dict[str, Any]) -> bool:
-    """Records a CloudEvent in the inbox, and returns False if this consumer has already handled it."""
-    # EventBridge's envelope has an id too, but each duplicate gets a new one.
+    """Records a CloudEvent in the inbox. Returns False if this consumer has already processed it."""
+    # The EventBridge envelope's ID can't be used for deduplication because each duplicate gets a new one.
     if "specversion" not in event:
         raise ValueError("the inbox needs the CloudEvent, without an envelope")
     inserted = tx.execute(

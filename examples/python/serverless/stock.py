@@ -1,4 +1,4 @@
-"""A consumer: a Lambda function behind an EventBridge rule and an SQS queue, which takes each order from the stock once."""
+"""A Lambda consumer that receives orders through EventBridge and SQS and deducts each one from the stock exactly once."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from aws_lambda_powertools.utilities.typing import LambdaContext
 from outbox import Transaction, is_first_time, transaction
 
 logger = Logger(service="stock")
-# Behind a FIFO queue, use SqsFifoPartialProcessor(skip_group_on_error=True), so that no event overtakes one that has failed.
+# For a FIFO queue, use SqsFifoPartialProcessor(skip_group_on_error=True) to preserve order after a failure.
 processor = BatchProcessor(event_type=EventType.SQS)
 
 
@@ -21,11 +21,11 @@ def take_from_stock(tx: Transaction, event: dict[str, Any]) -> None:
     order = event["data"]
     sql = "UPDATE stock SET available = available - :quantity WHERE sku = :sku"
     if tx.execute(sql, quantity=order["quantity"], sku=order["sku"]) == 0:
-        raise LookupError("the stock has no such article")
+        raise LookupError("unknown product")
 
 
 def cloud_event_in(record: SQSRecord) -> dict[str, Any]:
-    # The relay sends the CloudEvent to a queue as the whole body. A bus puts it into `detail`.
+    # The CloudEvent is the whole body if the relay sent it directly, or is in `detail` if it came through a bus.
     match record.json_body:
         case ({"specversion": _} as event) | {"detail": {"specversion": _} as event}:
             return dict(event)

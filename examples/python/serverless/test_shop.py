@@ -22,7 +22,7 @@ QUEUE_URL = os.environ["QUEUE_URL_BUS_TARGET"]
 
 
 class Context:
-    """Stands for the context of a function with a timeout of 30 seconds."""
+    """A fake Lambda context with a default timeout of 30 seconds."""
 
     def __init__(self, seconds=30):
         self.end = time.monotonic() + seconds
@@ -62,7 +62,7 @@ def place(quantity=2, sku="book"):
 
 
 def deliver():
-    """Runs the relay, and returns the records with which SQS would invoke the consumer."""
+    """Runs the relay and returns the SQS records that the consumer would receive."""
     assert control("POST", "invoke/relay")["error"] is None
     messages = sqs.receive_message(QueueUrl=QUEUE_URL, MaxNumberOfMessages=10).get("Messages", [])
     for message in messages:
@@ -71,7 +71,7 @@ def deliver():
 
 
 def consume(records):
-    """Returns the ids of the messages that return to the queue."""
+    """Invokes the consumer and returns the IDs of the failed messages."""
     return [failure["itemIdentifier"] for failure in stock.handler({"Records": records}, Context())["batchItemFailures"]]
 
 
@@ -83,7 +83,7 @@ def event_in(record):
 def shop():
     control("DELETE", "faults")
     query("DROP TABLE IF EXISTS orders, stock")
-    # The Data API takes one statement at a time. Each ends with a semicolon at the end of a line.
+    # The Data API accepts one statement at a time, so split on semicolons at the end of a line.
     for statement in re.split(r";[ \t]*$", Path(__file__).with_name("schema.sql").read_text(), flags=re.MULTILINE):
         if statement.strip():
             query(statement)

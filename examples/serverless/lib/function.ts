@@ -12,7 +12,7 @@ export function addFunction(stack: Stack, id: string, file: string, timeout = Du
     memorySize: 512,
     timeout,
     logGroup: new LogGroup(stack, `${id}Logs`, { retention: RetentionDays.ONE_MONTH }),
-    // The bundle has the AWS SDK that the tests ran with, and its stack traces name your source lines.
+    // Bundle the same AWS SDK version that the tests use, and include source maps for readable stack traces.
     bundling: { minify: true, bundleAwsSDK: true, sourceMap: true, sourcesContent: false },
     environment: { NODE_OPTIONS: '--enable-source-maps' },
   })

@@ -35,7 +35,7 @@ export class ShopStack extends Stack {
     const { cluster, bus, outbox } = this
     const { alarmTopic } = outbox
 
-    // The order service. Callers of its URL sign their requests with IAM.
+    // The order service. Its function URL requires IAM authentication.
     const orders = addFunction(this, 'Orders', 'orders.ts')
     const ordersUser = new DataApiUser(this, 'OrdersUser', { cluster, role: 'shop_orders' })
     ordersUser.attachTo(orders)
@@ -43,14 +43,14 @@ export class ShopStack extends Stack {
     const onAnyError = { threshold: 1, evaluationPeriods: 1, treatMissingData: TreatMissingData.NOT_BREACHING }
     orders.metricErrors().createAlarm(orders, 'Errors', onAnyError).addAlarmAction(new SnsAction(alarmTopic))
 
-    // The consumer. A bus drops the events that no rule matches, so its queue must exist before the first order.
+    // The consumer. Its queue must exist before the first order because a bus drops events that don't match a rule.
     const stock = addFunction(this, 'Stock', 'stock.ts')
     const stockUser = new DataApiUser(this, 'StockUser', { cluster, role: 'shop_stock', inbox: true })
     stockUser.attachTo(stock)
     const queue = new ConsumerQueue(this, 'StockQueue', { from: bus, events: [orderPlaced], handler: stock, alarmTopic })
     orders.node.addDependency(queue)
 
-    // The shop's migration logs in as the master user, and so does the command line.
+    // The shop's migration and the CLI both connect as the master user.
     const master = {
       OUTBOX_CLUSTER_ARN: cluster.clusterArn,
       OUTBOX_SECRET_ARN: cluster.secret!.secretArn,

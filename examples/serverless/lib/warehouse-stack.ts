@@ -22,8 +22,8 @@ export class WarehouseStack extends Stack {
 
     const errors = handler.metricErrors({ period: Duration.minutes(15) }).createAlarm(handler, 'Errors', {
       alarmDescription:
-        'The warehouse keeps failing. Fix it within six hours, or later orders overtake the failing ones. ' +
-        'See docs/reference/runbook.md of aurora-outbox-relay, section "A FIFO consumer fails".',
+        'The warehouse keeps failing. Fix it within six hours, or later orders will be processed ahead of the failing ones. ' +
+        'See docs/reference/runbook.md in aurora-outbox-relay, section "A FIFO consumer fails".',
       threshold: 2,
       evaluationPeriods: 1,
       treatMissingData: TreatMissingData.NOT_BREACHING,

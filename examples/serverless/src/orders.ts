@@ -3,11 +3,11 @@ import type { LambdaFunctionURLEvent } from 'aws-lambda'
 import * as z from 'zod'
 import { orderPlaced, orderSchema } from './events.js'
 
-// A call may wait for a cluster that resumes, and still fails before the function's timeout of 30 seconds.
+// Allow time for a paused cluster to resume, but fail before the function's 30-second timeout.
 const database = createDataApiDatabase({ defaultDeadlineMs: 25_000 })
 const outbox = createOutbox()
 
-/** Handles `PUT /orders/<id>`. The client chooses the id, so it can repeat a request whose response it did not get. */
+/** Handles `PUT /orders/<id>`. The client chooses the ID, so it can safely retry after a lost response. */
 export async function handler(request: LambdaFunctionURLEvent) {
   const orderId = /^\/orders\/([^/]+)$/.exec(request.rawPath)?.[1]
   if (request.requestContext.http.method !== 'PUT' || !orderId) return respond(404, { error: 'use PUT /orders/<id>' })
@@ -31,7 +31,7 @@ function parseBody({ body = '', isBase64Encoded }: LambdaFunctionURLEvent): obje
   try {
     return JSON.parse(Buffer.from(body, isBase64Encoded ? 'base64' : 'utf8').toString())
   } catch {
-    // The schema then reports the missing fields.
+    // Let schema validation report the missing fields.
     return {}
   }
 }

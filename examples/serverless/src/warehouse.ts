@@ -4,7 +4,7 @@ import { orderPlaced } from './events.js'
 const database = createDataApiDatabase({ defaultDeadlineMs: 25_000 })
 const inbox = createInbox({ consumer: 'warehouse', database, retentionDays: 30 })
 
-/** Appends each order to the list of picks, so that the first order for an article is served first. */
+/** Appends each order to the pick list so that orders for the same product are fulfilled in sequence. */
 export const handler = sqsHandler(
   inbox,
   [
@@ -12,6 +12,6 @@ export const handler = sqsHandler(
       await tx.execute('INSERT INTO picks (order_id, sku, quantity) VALUES (CAST(:orderId AS uuid), :sku, :quantity)', data)
     }),
   ],
-  // Only a thrown error counts in the function's metric Errors, which the stack's alarm watches.
+  // The stack's alarm watches the function's `Errors` metric, which doesn't count partial batch failures.
   { throwOnFullBatchFailure: true },
 )

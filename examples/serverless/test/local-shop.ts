@@ -4,7 +4,7 @@ import { startLocalStack } from 'aurora-outbox-relay/local'
 import type { LambdaFunctionURLEvent } from 'aws-lambda'
 import { afterAll, expect, onTestFinished } from 'vitest'
 
-/** Starts a local stack for one test file, and sets the shop up in the same order as a deployment does. */
+/** Starts a local stack for one test file and sets up the shop in the same order as a deployment. */
 export async function startShop() {
   const config = fileURLToPath(new URL('../outbox.json', import.meta.url))
   const stack = await startLocalStack({ config, port: 0, relays: 0, inbox: 'off' })
@@ -16,7 +16,7 @@ export async function startShop() {
   const { resourceArn, database, secretArn: master } = stack.description
   const users = { master, orders: '', stock: '' }
 
-  // A handler reads the environment when it is loaded, so each is imported after its user is set.
+  // Handlers read the environment on import, so set each handler's secret before importing it.
   const { handler: migrate } = await import('../src/migration/handler.js')
   await migrate()
   process.env.OUTBOX_SECRET_ARN = users.orders = await stack.createUser({ role: 'shop_orders' })
@@ -31,13 +31,13 @@ export async function startShop() {
     return orders(request as LambdaFunctionURLEvent)
   }
 
-  /** Runs the relay once, and returns the batch that a consumer of the destination would get. */
+  /** Runs the relay once and returns the batch that the destination's consumer would receive. */
   const deliver = async (destination = 'bus') => {
     await stack.invoke('relay')
     return stack.receive(destination)
   }
 
-  /** The next matching call of the Data API takes effect, but its response is lost. */
+  /** Lets the next matching Data API call take effect but drops its response. */
   const loseResponse = (call: { operation?: string; match?: string }) => {
     stack.faults.set({ rules: [{ service: 'rds-data', ...call, times: 1, fault: { kind: 'drop-reply' } }] })
     onTestFinished(() => expect(stack.faults.get().rules).toMatchObject([{ hits: 1 }]))

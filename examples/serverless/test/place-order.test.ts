@@ -5,7 +5,7 @@ import { placeOrder } from '../src/orders.js'
 
 const order = { orderId: crypto.randomUUID(), sku: 'book', quantity: 2 }
 
-test('announces a new order under the key of its article', async () => {
+test('publishes a new order with its product as the ordering key', async () => {
   const stub = { execute: async () => ({ updatedRows: 1 }) } as unknown as DataApiTransaction
 
   const { events } = await recordTransaction(stub, (tx) => placeOrder(tx, order))

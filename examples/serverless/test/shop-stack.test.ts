@@ -5,7 +5,7 @@ import { ShopStack } from '../lib/shop-stack.js'
 import { WarehouseStack } from '../lib/warehouse-stack.js'
 import * as events from '../src/events.js'
 
-// This context skips the bundling of the functions.
+// Skip bundling the functions.
 const app = new App({ context: { 'aws:cdk:bundling-stacks': [] } })
 const shop = new ShopStack(app, 'Shop')
 const warehouse = Template.fromStack(new WarehouseStack(app, 'Warehouse', shop))
@@ -19,7 +19,7 @@ test('both services are updated after the migration', () => {
   expect(services.map(([, { DependsOn }]) => DependsOn)).toEqual([afterMigration, afterMigration])
 })
 
-// The other tests receive every event of the bus, so only this one notices a type that the rule lacks.
+// The other tests receive every event on the bus, so only this test catches an event type that's missing from the rule.
 test("the consumer's rule matches every event that the shop defines", () => {
   const types = Object.values(events).flatMap((value) => (typeof value === 'function' ? [value.type] : []))
   const [, rule] = Object.entries(template.findResources('AWS::Events::Rule')).find(([id]) => id.startsWith('StockQueue')) ?? []
@@ -27,7 +27,7 @@ test("the consumer's rule matches every event that the shop defines", () => {
   expect(new Set(rule?.Properties.EventPattern['detail-type'])).toEqual(new Set(types))
 })
 
-test('a failing order holds its article in the warehouse for six hours, and raises an alarm meanwhile', () => {
+test('a failing order blocks its product in the warehouse for six hours and triggers an alarm', () => {
   const [queue] = Object.values(warehouse.findResources('AWS::SQS::Queue', { Properties: { RedrivePolicy: Match.anyValue() } }))
   const [alarm] = Object.values(warehouse.findResources('AWS::CloudWatch::Alarm', { Properties: { MetricName: 'Errors' } }))
   const secondsBetweenAttempts = Number(queue?.Properties.VisibilityTimeout)

@@ -40,5 +40,5 @@ test('returns only the message that failed to the queue', async () => {
 
   expect(await shop.stock(batch)).toEqual({ batchItemFailures: [{ itemIdentifier: unknown?.messageId }] })
   expect(await available()).toBe(98)
-  expect(log).toHaveBeenCalledWith(expect.stringContaining('UnknownArticle'))
+  expect(log).toHaveBeenCalledWith(expect.stringContaining('UnknownProduct'))
 })

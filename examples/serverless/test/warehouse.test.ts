@@ -4,7 +4,7 @@ import { startShop } from './local-shop.js'
 
 const shop = await startShop()
 
-test('lists the orders for an article once each, in the order in which they were placed', async () => {
+test('lists each order for a product once, in the order they were placed', async () => {
   for (const quantity of [3, 1, 2]) await shop.putOrder(randomUUID(), { sku: 'book', quantity })
   const batch = await shop.deliver('ordered')
 

@@ -200,7 +200,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
         )
         const log = Buffer.from(LogResult, 'base64').toString()
         const lines = (await readFile(path.join(project, 'src/stock.ts'), 'utf8')).split('\n')
-        const place = `src/stock.ts:${lines.findIndex((line) => line.includes('UnknownArticle')) + 1}:`
+        const place = `src/stock.ts:${lines.findIndex((line) => line.includes('UnknownProduct')) + 1}:`
         assert(log.includes(place), `the log does not name ${place}\n${log}`)
         return place
       },

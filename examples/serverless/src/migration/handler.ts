@@ -3,12 +3,12 @@ import { migrations } from './migrations.js'
 
 const database = createDataApiDatabase({ defaultDeadlineMs: 60_000 })
 
-/** Applies what is missing in one transaction, so a failure changes nothing and a repeat does no harm. */
+/** Applies pending migrations in one transaction, so a failure rolls them all back and it's safe to retry. */
 export async function handler() {
   return database.transaction(async (tx) => {
-    // Concurrent runs take turns. The key is any number that nothing else in this database locks.
+    // Serialize concurrent runs. You can use any lock key that isn't used elsewhere in this database.
     await tx.execute('SELECT 1 AS locked FROM pg_advisory_xact_lock(7467)')
-    // A statement that waits for a table's lock holds up the services behind it, so it fails soon instead.
+    // Fail fast because a statement waiting for a table lock also blocks the services' queries.
     await tx.execute("SET LOCAL lock_timeout = '3s'")
     await tx.execute('CREATE TABLE IF NOT EXISTS shop_migrations (name text PRIMARY KEY)')
 

@@ -1,6 +1,6 @@
 /**
- * Each migration is applied once, in this order. Never change one that was deployed: add another. The previous version of the
- * functions runs on the new schema during a deployment and after a rollback, so remove nothing that it needs.
+ * Migrations are applied once, in order. Add a new migration instead of editing a deployed one. Keep changes backward
+ * compatible because the previous version of the functions uses the new schema during a deployment and after a rollback.
  */
 export const migrations: Record<string, string[]> = {
   '001-orders': [

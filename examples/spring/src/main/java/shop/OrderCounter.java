@@ -6,7 +6,7 @@ import org.springframework.transaction.annotation.Transactional;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** A consumer that counts a customer's orders. Its message may come twice, the order counts once. */
+/** An idempotent consumer that counts orders per customer and ignores duplicates. */
 @Service
 public class OrderCounter {
   private final JdbcClient jdbc;
@@ -17,7 +17,7 @@ public class OrderCounter {
     this.json = json;
   }
 
-  /** With Spring Cloud AWS, put {@code @SqsListener("orders")} above this method. */
+  /** With Spring Cloud AWS, annotate this method with {@code @SqsListener("orders")}. */
   @Transactional
   public void onMessage(String body) {
     JsonNode event = json.readTree(body);
@@ -26,7 +26,7 @@ public class OrderCounter {
                 + " ON CONFLICT DO NOTHING")
             .params("order-counter", event.path("id").asString(), event.path("replayid").asString(""))
             .update();
-    if (first == 0) return; // handled before
+    if (first == 0) return; // Already processed.
 
     jdbc.sql("UPDATE customers SET orders = orders + 1 WHERE name = ?")
         .param(event.path("data").path("customer").asString())

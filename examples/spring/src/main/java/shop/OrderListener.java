@@ -18,7 +18,7 @@ public class OrderListener {
     this.counter = counter;
   }
 
-  /** The offset is committed after the counter's transaction. If a crash repeats the record, the inbox skips it. */
+  /** The offset is committed after the transaction. If the record is redelivered after a crash, the inbox skips it. */
   @KafkaListener(topics = "orders", groupId = "order-counter", properties = "auto.offset.reset=earliest")
   void onRecord(String cloudEvent, @Header("eventType") String eventType) {
     if (eventType.equals("OrderCreated")) counter.onMessage(cloudEvent);

@@ -5,7 +5,7 @@ import org.springframework.stereotype.Service;
 import org.springframework.transaction.annotation.Transactional;
 import tools.jackson.databind.json.JsonMapper;
 
-/** An order and its event in one transaction: JPA for the order, one plain INSERT for the event. */
+/** Writes an order and its event in one transaction, using JPA for the order and a plain INSERT for the event. */
 @Service
 public class OrderService {
   record OrderCreated(long orderId, String customer) {}
@@ -23,7 +23,7 @@ public class OrderService {
   @Transactional
   public Order place(String customer) {
     Order order = orders.save(new Order(customer));
-    // The event comes last: other events of its ordering key wait until the commit.
+    // Write the event last because its ordering key stays locked until the commit.
     jdbc.sql("INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, payload) VALUES (?, ?, ?, ?)")
         .params(
             "OrderCreated",

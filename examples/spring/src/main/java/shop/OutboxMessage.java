@@ -8,7 +8,7 @@ import java.time.Instant;
 import java.util.UUID;
 import org.springframework.data.repository.CrudRepository;
 
-/** A row of the service's own outbox table. */
+/** A row in the service's existing outbox table. */
 @Entity
 @Table(name = "outbox_messages")
 public class OutboxMessage {

@@ -5,8 +5,8 @@ import org.springframework.transaction.annotation.Transactional;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * A service with an outbox table of its own, which knows nothing of the relay. own-table.sql has the
- * table, and the command that adopts it.
+ * A service that writes to its existing outbox table and isn't aware of the relay. See own-table.sql
+ * for the table definition and the command to adopt it.
  */
 @Service
 public class OwnTableOrderService {

@@ -13,7 +13,7 @@ public class Shop {
     SpringApplication.run(Shop.class, args);
   }
 
-  /** Places an order, or consumes the messages that it is given. */
+  /** Consumes the messages passed as arguments, or places an order if there are none. */
   @Bean
   @Profile("default")
   CommandLineRunner run(OrderService orders, OrderCounter counter, TransactionTemplate transaction) {
@@ -29,7 +29,7 @@ public class Shop {
               throw new IllegalStateException("the card was refused");
             });
       } catch (IllegalStateException refused) {
-        // Neither this order nor its event exists.
+        // Both the order and its event were rolled back.
       }
     };
   }
