@@ -51,7 +51,7 @@ test('it exits with 1 while an event is in flight', async () => {
 
 test.each([
   [['--containing', 'jane', '--dry-run'], '--containing must be at least 6 characters'],
-  [['--key', MARKER, '--aggregate', MARKER, '--dry-run'], 'exactly one of --id, --aggregate, --key and --containing'],
+  [['--key', MARKER, '--aggregate', MARKER, '--dry-run'], 'exactly one of --id, --aggregate, --key or --containing'],
   [['--key', MARKER, '--aggregate-type', 'customer', '--dry-run'], '--aggregate-type needs --aggregate'],
   [['--aggregate', '', '--dry-run'], '--aggregate must be a string of 1 to 255 characters'],
   [['--id', MARKER, '--dry-run'], '--id must be a UUID'],

@@ -159,7 +159,9 @@ function tooLarge({ name, maxBytes }: PayloadDestination): EventState {
     destination: name,
     status: 'failed',
     code: expect.stringMatching(/TooLarge$/) as string,
-    error: expect.stringMatching(new RegExp(`^the (payload|message) has \\d+ bytes, .*takes ${maxBytes}\\b`)) as string,
+    error: expect.stringMatching(
+      new RegExp(`^the (payload|message) is \\d+ bytes, .*(accepts at most|limit of) ${maxBytes}\\b`),
+    ) as string,
   }
 }
 

@@ -199,7 +199,7 @@ describe('large payloads', () => {
     await rig.pass({ publishers: { queue } })
     const [failed] = await rig.status()
     expect(failed).toMatchObject({ status: 'failed', last_error_code: 'PayloadTooLarge' })
-    expect(failed?.last_error).toMatch(/200004 bytes.*takes 100000/)
+    expect(failed?.last_error).toMatch(/200004 bytes.*accepts at most 100000/)
     expect(rig.api.requests.some(({ sql }) => sql?.includes('payload_chunks'))).toBe(false)
   })
 
