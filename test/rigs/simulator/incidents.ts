@@ -207,7 +207,7 @@ const rejections: readonly Incident[] = [
     fault: refusal('TooLarge', tooLarge(300_000, ownLimit(262_144)!, 'the queue').reason),
     lookAfter: 1,
     cause: 'events-failed',
-    evidence: /takes 262144/,
+    evidence: /limit of 262144/,
     advice: /raise the MaximumMessageSize attribute.*\noutbox retry /,
     excluded: /discard/,
     follow: repairDestination,

@@ -31,7 +31,7 @@ describe('an invalid destination', () => {
     [{ ...rabbitmq, url: 'amqps://relay:private@example.com' }, 'url must not contain a user or password'],
     [{ ...rabbitmq, url: 'amqps://relay:private/1@example.com' }, 'url must be amqps://'],
     [{ ...rabbitmq, url: 'amqps://relay:1/private@example.com', secretArn }, 'url must be amqps://'],
-    [{ ...rabbitmq, url: 'amqps://example.com/shop?heartbeat=private' }, 'Remove the parameter "heartbeat"'],
+    [{ ...rabbitmq, url: 'amqps://example.com/shop?heartbeat=private' }, 'Remove all query parameters, including "heartbeat"'],
     [{ ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
     [{ ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must be at most 255 bytes'],
     [rabbitmq, 'needs secretArn or secretEnv'],

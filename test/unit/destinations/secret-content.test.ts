@@ -49,7 +49,7 @@ describe.each(['Kafka with TLS', 'amqps', 'https'] as const)('a secret for %s', 
     ['an encrypted key without its passphrase', { cert, key: encryptedKey }, '"passphrase"'],
     ['a path as the authority', { cert, key, ca: '/etc/ca.pem' }, '"ca" in the secret must contain PEM'],
     ['line breaks that were escaped twice', { cert, key, ca: ca.replaceAll('\n', '\\n') }, 'including their line breaks'],
-    ['a list of authorities', { cert, key, ca: [ca] }, '"ca" in the secret must be a string'],
+    ['a list of authorities', { cert, key, ca: [ca] }, '"ca" in the secret must be a non-empty string'],
   ])('is refused with %s', (_, secret, message) => {
     expect(() => parse(kind, secret)).toThrow(message)
   })
