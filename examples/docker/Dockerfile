@@ -8,10 +8,10 @@ COPY package.json package-lock.json ./
 COPY vendor ./vendor
 RUN npm ci --omit=dev --ignore-scripts && npm cache clean --force
 COPY outbox.json ./
-# This is the user "node". Kubernetes can check runAsNonRoot only against a number.
+# The "node" user. Kubernetes requires a numeric ID to verify runAsNonRoot.
 USER 1000:1000
 EXPOSE 9464
 HEALTHCHECK CMD ["node", "-e", "fetch('http://127.0.0.1:9464/healthz').then(({ ok }) => process.exit(ok ? 0 : 1))"]
-# Pass OUTBOX_DATABASE_URL when you start the container. Without npx or a shell in between, SIGTERM reaches the relay.
+# Pass OUTBOX_DATABASE_URL when you start the container. Avoid npx or a shell so that SIGTERM reaches the relay.
 ENTRYPOINT ["node_modules/.bin/outbox"]
 CMD ["run", "--config", "outbox.json", "--host", "0.0.0.0"]

@@ -1,7 +1,7 @@
 # This is a generated copy of deploy/prometheus/outbox.rules.yml.
 # Alert rules for `outbox run`, which mirror the stack's CloudWatch alarms. Scrape at least every minute.
-# Start with `outbox status` when one fires. The runbook is in the package.
-# For a link to your copy of it, record its URL as in runbook.rules.yml. Without that, alerts have no runbook_url.
+# When an alert fires, start with `outbox status`. The runbook is included in the package.
+# To link to your copy of the runbook, set its URL in runbook.rules.yml. Otherwise, alerts have no runbook_url.
 groups:
   - name: outbox
     rules:
@@ -35,7 +35,7 @@ groups:
           runbook: docs/reference/runbook.md#failed-events
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#failed-events{{ end }}'
 
-      # The range bridges the restarts that such an event causes.
+      # The range keeps the alert firing through the restarts that a poison event causes.
       - alert: OutboxSuspectedEvents
         expr: max by (installation) (max_over_time(outbox_suspected_events[5m])) > 0
         labels:
@@ -63,7 +63,7 @@ groups:
           runbook: docs/reference/runbook.md#refused-rows
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#refused-rows{{ end }}'
 
-      # With several installations, add absent(outbox_relay_ready{installation="..."}) for each, or it is forgotten after a day.
+      # With multiple installations, add absent(outbox_relay_ready{installation="..."}) for each, or its alert clears after a day.
       - alert: OutboxRelaySilent
         expr: |
           (max by (installation) (max_over_time(outbox_relay_ready[1d])) unless on (installation) outbox_relay_ready == 1)
