@@ -93,7 +93,7 @@ describe('a relay that is started with a wrong configuration', () => {
       const { error, logged } = await start({})
       expect(error).not.toBeNull()
       expect(logged.map((line) => line.logId)).toEqual(['schema-refused'])
-      expect(logged[0]?.reason).toMatch(/needs relay 9\.0\.0 or later, this is \d+\.\d+\.\d+/)
+      expect(logged[0]?.reason).toMatch(/needs relay 9\.0\.0 or later, but this is \d+\.\d+\.\d+/)
     } finally {
       await clients.execute(`UPDATE outbox.meta SET min_relay_version = '0.1.0'`)
     }

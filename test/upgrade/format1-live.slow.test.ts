@@ -115,7 +115,7 @@ test('old relays keep running if too little time is left to switch', async () =>
     if (step === 'copy-receipts') remainingMs = 60_000
   })
   await expect(rig.migrate({ database, deadline: { remainingMs: () => remainingMs } })).rejects.toThrow(
-    'the old relays still run',
+    'the old relays are still running',
   )
   expect(await findFormat1(rig.database)).toMatchObject([{ state: 'unfinished' }])
   expect((await rig.oldClaim()).ids).toHaveLength(1)

@@ -29,7 +29,7 @@ type Fault = Pick<BrokenAdoption, 'fault' | 'problem'>
 
 const backfillStopped: Fault = {
   fault: 'move-stopped',
-  problem: `has pending rows whose backfill has made no progress for ${MAX_IDLE_BACKFILL_SECONDS / 60} minutes`,
+  problem: `has pending rows, but its backfill has made no progress for ${MAX_IDLE_BACKFILL_SECONDS / 60} minutes`,
 }
 
 export async function readAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
@@ -80,14 +80,14 @@ export function findFault(
 
   const missing = definition.triggers.filter((trigger) => triggers?.includes(trigger) !== true)
   if (missing.length > 0) {
-    const problem = `lacks the trigger ${missing.join(' and ')}, or it is disabled, so new rows may not be sent`
+    const problem = `has a missing or disabled trigger (${missing.join(', ')}), so new rows may not be sent`
     return { fault: 'trigger-missing', problem }
   }
 
   const changes = Object.entries(definition.columns).flatMap(([column, was]) => {
     const type = Object.hasOwn(columns, column) ? columns[column] : undefined
-    if (type === undefined) return [`the column ${column} is gone`]
-    return withoutSchema(type) === withoutSchema(was) ? [] : [`the column ${column} was ${was} and is ${type}`]
+    if (type === undefined) return [`column ${column} no longer exists`]
+    return withoutSchema(type) === withoutSchema(was) ? [] : [`column ${column} was ${was} and is now ${type}`]
   })
   if (changes.length > 0) return { fault: 'columns-changed', problem: `has changed: ${changes.join(', ')}` }
 
@@ -95,10 +95,12 @@ export function findFault(
   const spoiled = hasBeforeTrigger ? findDependentDefaults(defaults ?? {}, Object.keys(columns)) : []
   if (spoiled.length > 0) {
     const cause = 'MySQL miscomputes a default that reads another column while the table is adopted with --where or --mark'
-    return { fault: 'default-broken', problem: `gets wrong values in ${spoiled.join(' and ')}, because ${cause}` }
+    return { fault: 'default-broken', problem: `is getting incorrect values in ${spoiled.join(' and ')} because ${cause}` }
   }
 
-  return child ? { fault: 'child-without-trigger', problem: `has the child table ${child}, whose rows are not sent` } : undefined
+  return child
+    ? { fault: 'child-without-trigger', problem: `has a child table, ${child}, whose rows are not being sent` }
+    : undefined
 }
 
 /** PostgreSQL only qualifies a type if its schema isn't on the user's search path, so compare unqualified names. */

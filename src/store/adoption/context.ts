@@ -59,14 +59,14 @@ export async function inTransaction<Result>(
     const isMultistatement = engine === mysqlAdoption && error.message.includes('Multistatements')
     if (error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT && !isMultistatement) throw error
     const reason = isMultistatement ? "Multistatements aren't supported" : `MySQL error ${UNSUPPORTED_PREPARED_STATEMENT}`
-    throw directConnectionRequired(`the Data API cannot run the statements of outbox adopt (${reason})`, error)
+    throw directConnectionRequired(`the Data API cannot run the statements that outbox adopt requires (${reason})`, error)
   }
 }
 
-export const tableIsTooLarge = 'the table is too large for the Data API, which ends a statement after 45 s'
+export const tableIsTooLarge = 'the table is too large for the Data API, which limits statements to 45 s'
 
 export const directConnectionRequired = (problem: string, cause?: SqlError): OutboxError =>
-  new OutboxError('DirectConnectionRequired', `${problem}. Use a direct connection: give --database-url`, { cause })
+  new OutboxError('DirectConnectionRequired', `${problem}. To use a direct connection, specify --database-url`, { cause })
 
 export async function runAll(run: RunSql, statements: readonly string[]): Promise<void> {
   for (const sql of statements) await run(sql)
@@ -92,7 +92,7 @@ export async function retrying<Result>(
       if (!(error instanceof SqlError) || error.kind === 'permanent' || error.kind === 'oversize') throw error
       giveUpAtMs ??= clock.nowMs() + timeoutMs
       if (clock.nowMs() + PAUSE_MS > giveUpAtMs) {
-        const advice = 'End any long transaction on the table or raise --timeout, and run the same command again'
+        const advice = 'End any long-running transactions on the table or increase --timeout, then run the same command again'
         throw new OutboxError('AdoptionTimeout', `gave up after ${timeoutMs / 1000} s: ${error.message}. ${advice}`, {
           cause: error,
         })

@@ -79,7 +79,7 @@ async function installTrigger(context: MigrationContext, rows: readonly Settings
   const generation = `${checksum}-${randomBytes(8).toString('hex')}`
   const statements = [debezium.dropTrigger(schema), ...(rows.length > 0 ? [debezium.createTrigger(schema, generation)] : [])]
   await fenced.execute({ sql: `DELETE FROM ${table}`, repeatable: true }, context)
-  await migration.run(context, 'the trigger hand_over', () => Promise.resolve(statements))
+  await migration.run(context, 'the hand_over trigger', () => Promise.resolve(statements))
   await fenced.execute(debezium.insertSettings(schema, generation, settings), context)
 }
 

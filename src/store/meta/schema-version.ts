@@ -19,7 +19,9 @@ export async function requireVersion(
 ): Promise<void> {
   const installed = (await readMeta(executor, schema, options)).schemaVersion
   if (installed >= needed) return
-  throw new SchemaError(`${action} needs schema version ${needed}, and "${schema}" has ${installed}: run "outbox migrate"`)
+  throw new SchemaError(
+    `${action} needs schema version ${needed}, but "${schema}" is at version ${installed}: run "outbox migrate"`,
+  )
 }
 
 /**

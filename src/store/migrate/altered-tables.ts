@@ -50,7 +50,7 @@ export function findAlteredTables(
     const collation = columns.map(({ name }) => catalogue.get(`collation ${table}.${name}`)).find((found) => found !== undefined)
     if (collation !== undefined) {
       const cure = 'CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
-      report(`table ${table} has the collation ${collation}, which takes keys that differ in case for the same`, cure)
+      report(`table ${table} uses the case-insensitive collation ${collation}, so different keys can collide`, cure)
     }
 
     if (primaryKey !== undefined && !catalogue.has(`primary key ${table}`)) {
@@ -58,7 +58,7 @@ export function findAlteredTables(
     }
     const storage = catalogue.get(`storage engine ${table}`)
     if (storage !== undefined && storage !== 'InnoDB')
-      report(`table ${table} uses ${storage}, and must use InnoDB`, 'ENGINE = InnoDB')
+      report(`table ${table} uses ${storage} but must use InnoDB`, 'ENGINE = InnoDB')
   }
   return [...problems, ...findNonUnicodeRoutines(engine.quoted(schema), catalogue)]
 }
@@ -69,17 +69,18 @@ function findNonUnicodeRoutines(outbox: string, catalogue: Catalogue): readonly 
     .filter(([key]) => key.startsWith('not unicode '))
     .map(([key, kind]) => `DROP ${kind} ${outbox}.${key.replace('not unicode ', '')}`)
   if (drops.length === 0) return []
-  const problem = 'routines of 0.1.0 do not take utf8mb4 text; stop the writers, drop these routines and migrate again'
+  const problem =
+    'routines installed by 0.1.0 do not accept utf8mb4 text; stop the writers, drop these routines and migrate again'
   return [{ problem, cure: drops.join('; ') }]
 }
 
 function compareColumn(column: ColumnDefinition, found: string): string | undefined {
   const type = found.replace(' NOT NULL', '').replace(' DEFAULT', '')
   if (type !== column.type && !(textCapacity(type) >= textCapacity(column.type))) {
-    return `has type ${type}, and must have ${column.type}`
+    return `has type ${type} but must be ${column.type}`
   }
-  if (found.includes(' NOT NULL') && column.isNullable) return 'is NOT NULL, and must allow nulls'
-  if (!found.endsWith(' DEFAULT') && (column.default ?? column.identity) !== undefined) return 'has lost its default'
+  if (found.includes(' NOT NULL') && column.isNullable) return 'is NOT NULL but must allow nulls'
+  if (!found.endsWith(' DEFAULT') && (column.default ?? column.identity) !== undefined) return 'is missing its default'
   return undefined
 }
 

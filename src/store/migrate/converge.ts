@@ -185,7 +185,7 @@ async function buildRequiredIndexes(
 
 async function acceptEvents({ context, engine: { migration } }: MigrationTarget): Promise<void> {
   const plan: PlanStatements = async (executor) => (await migration.planAcceptingEvents?.(executor, context)) ?? []
-  if ((await plan(context.database)).length > 0) await migration.run(context, 'the table events', plan)
+  if ((await plan(context.database)).length > 0) await migration.run(context, 'the events table', plan)
 }
 
 export const raiseSchemaVersion = (outbox: string, version: number): string =>

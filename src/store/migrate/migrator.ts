@@ -176,7 +176,7 @@ async function readOwnCatalogue(target: MigrationTarget): Promise<Catalogue> {
   }
   const names = tables.slice(0, 3).join(', ') + (tables.length > 3 ? ', ...' : '')
   throw new SchemaError(
-    `schema "${context.schema}" holds tables that are not the outbox's (${names}): the outbox needs a schema of its own; choose another name (setting schema, by default "outbox")`,
+    `schema "${context.schema}" contains unrelated tables (${names}), but the outbox requires a dedicated schema. Set schema to a different name (the default is "outbox")`,
   )
 }
 
@@ -190,11 +190,11 @@ function withAlteredTables(error: unknown, { context, engine, statements }: Migr
 
 function refuseTooNew(meta: InstalledMeta | null, schema: string): void {
   if (meta === null) {
-    throw new SchemaError(`schema "${schema}" belongs to a newer release and its table meta is empty: migrate with that release`)
+    throw new SchemaError(`schema "${schema}" belongs to a newer release and its meta table is empty: migrate with that release`)
   }
   if (isOlder(relayVersion, meta.minRelayVersion)) {
     throw new SchemaError(
-      `schema "${schema}" belongs to a newer release: it needs ${meta.minRelayVersion} or later, this is ${relayVersion}; migrate with that one`,
+      `schema "${schema}" belongs to a newer release: it needs ${meta.minRelayVersion} or later, but this is ${relayVersion}. Migrate with the newer release`,
     )
   }
 }
@@ -205,8 +205,8 @@ function refuseAltered(recorded: readonly RecordedFile[], migrations: readonly S
     const file = migrations[version - 1]
     if (file?.name !== name || file.checksum !== checksum) {
       throw new SchemaError(
-        `migration ${name} was applied to schema "${schema}" with another text (checksum ${checksum.slice(0, 12)}, this release has ` +
-          `${file?.name ?? 'none'} with ${file?.checksum.slice(0, 12) ?? 'none'}): an applied migration must not be edited; use the release that applied it, or an empty schema`,
+        `migration ${name} was applied to schema "${schema}" with different contents (checksum ${checksum.slice(0, 12)}, this release has ` +
+          `${file?.name ?? 'none'} with ${file?.checksum.slice(0, 12) ?? 'none'}): an applied migration must not be edited. Use the release that applied it, or install into an empty schema`,
       )
     }
   }

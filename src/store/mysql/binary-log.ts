@@ -31,14 +31,18 @@ const requiredValues: Readonly<Record<string, string>> = {
 
 const recommendedValues: readonly { readonly setting: string; readonly value: string; readonly risk: string }[] = [
   { setting: 'sync_binlog', value: '1', risk: 'a crash of the host can remove committed records from the binary log' },
-  { setting: 'binlog_error_action', value: 'ABORT_SERVER', risk: 'the server stops logging after a failed write, and goes on' },
+  {
+    setting: 'binlog_error_action',
+    value: 'ABORT_SERVER',
+    risk: 'the server keeps running without logging if a log write fails',
+  },
 ]
 
 export async function inspectLog(context: MigrationContext): Promise<LogSettings> {
   const { database, schema } = context
   const variables = await readVariables(database, context)
   // Only warn about these settings. They're common on development servers, and every release keeps the events queued.
-  const wrong = findWrongVariables(variables).map((problem) => `${problem}. Until then its events wait`)
+  const wrong = findWrongVariables(variables).map((problem) => `${problem}. Events for Debezium remain queued until then`)
   if (text(variables, 'log_bin') === 'OFF') return { problems: [], warnings: wrong }
 
   const risks = recommendedValues
@@ -51,7 +55,7 @@ export async function inspectLog(context: MigrationContext): Promise<LogSettings
   } catch (error) {
     if (!(error instanceof SqlError) || error.errorNumber !== MISSING_GLOBAL_PRIVILEGE) throw error
     const unread =
-      'binlog-do-db and binlog-ignore-db cannot be checked: grant REPLICATION CLIENT ON *.* to the user that migrates'
+      'binlog-do-db and binlog-ignore-db cannot be checked: grant REPLICATION CLIENT ON *.* to the user that runs the migration'
     return { problems: [], warnings: [...wrong, ...risks, unread] }
   }
 }
@@ -72,7 +76,7 @@ function findWrongVariables(variables: SqlRow): readonly string[] {
     .filter(([setting, value]) => text(variables, setting) !== value)
     .map(
       ([setting, value]) =>
-        `${setting} is ${text(variables, setting)}, and must be ${value}: change it in the server's options or parameter group`,
+        `${setting} is ${text(variables, setting)} but must be ${value}: change it in the server's options or parameter group`,
     )
 }
 
@@ -81,8 +85,8 @@ function findFilters(status: SqlRow, schema: string): readonly string[] {
   const [logged, ignored] = [text(status, 'Binlog_Do_DB'), text(status, 'Binlog_Ignore_DB')]
   if (logged !== '') {
     if (logged.split(',').includes(schema)) return []
-    return [`binlog-do-db is ${logged}, and must include ${schema}: add it and restart the server`]
+    return [`binlog-do-db is ${logged} but must include ${schema}: add it and restart the server`]
   }
   if (!ignored.split(',').includes(schema)) return []
-  return [`binlog-ignore-db is ${ignored}, and must not include ${schema}: remove it and restart the server`]
+  return [`binlog-ignore-db is ${ignored} but must not include ${schema}: remove it and restart the server`]
 }

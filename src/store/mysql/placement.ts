@@ -31,10 +31,10 @@ export const placement: Placement = {
     if (recorded === null || current === null || recorded === current) return []
     const literal = `'${current.replaceAll("'", "''")}'`
     const problem =
-      `the outbox in schema "${schema}" belongs to the database "${recorded}", but this connection names "${current}". ` +
-      'On MySQL a schema belongs to the whole server, so each would deliver the events of the other. ' +
-      `Give "${current}" an outbox of its own (setting schema), and let its services write there. ` +
-      `If both are to share this one, connect to the database "${schema}". ` +
+      `the outbox in schema "${schema}" belongs to the database "${recorded}", but this connection uses "${current}". ` +
+      "MySQL schemas are server-wide, so the two would deliver each other's events. " +
+      `To create a separate outbox for "${current}", set schema to a different name and have its services write there. ` +
+      `To share this outbox between both, connect to the database "${schema}". ` +
       `If the database was renamed, run UPDATE ${quotedSchema(schema)}.meta SET service_database = ${literal}`
     if (refusesOthers) throw new SchemaError(problem)
     return [problem]
@@ -45,8 +45,8 @@ export const placement: Placement = {
     const sql = `SELECT NOT @@read_only AND ${routine(schema, 'is_replica')}() AS is_writable_replica LIMIT 1`
     if (!boolean(single((await executor.execute({ sql, repeatable: true }, options)).rows), 'is_writable_replica')) return []
     return [
-      'this server replicates from another one, and read_only is OFF. If the outbox is replicated to it, events are delivered ' +
-        'twice and replication stops: connect to the source, and set read_only to ON here',
+      'this server is a replica, but read_only is OFF. If the outbox is replicated to it, events are delivered ' +
+        'twice and replication stops: connect to the source server instead, and set read_only to ON on this replica',
     ]
   },
 }

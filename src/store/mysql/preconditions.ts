@@ -9,7 +9,7 @@ import { cannotInstall, privileges } from './privileges.js'
 
 export const UNTRUSTED_CREATORS = 'log_bin_trust_function_creators is 0 while the binary log is on, and must be 1'
 export const HOW_TO_TRUST_CREATORS =
-  "set it in the cluster's parameter group, where it takes effect at once, or with SET PERSIST on a server of your own"
+  "set it in the cluster's parameter group, where it takes effect immediately, or use SET PERSIST on a self-managed server"
 
 /** Administrators can write to a read-only replica, which would break replication. */
 const READ_ONLY = 'read_only is ON, as on a replica, and must be OFF: connect to the writer'
@@ -30,6 +30,8 @@ export async function requirePreconditions(context: MigrationContext, missing: r
   // Only check privileges when installing. Upgrades and repairs need fewer of them and leave a working outbox if they fail.
   if (missing.some(createsEvents) && (await cannotInstall(context))) {
     const advice = await privileges.forMigration(context, 'outbox')
-    throw new SchemaError(`this user lacks privileges to install the outbox in schema "${context.schema}"; ${advice}`)
+    throw new SchemaError(
+      `this user is missing privileges required to install the outbox in schema "${context.schema}"; ${advice}`,
+    )
   }
 }

@@ -88,7 +88,7 @@ export const privileges: PrivilegeAdvisor = {
     ]
     if (subject === 'outbox' && missingGlobally.length > 0)
       statements.push(`GRANT ${missingGlobally.join(', ')} ON *.* TO ${name}`)
-    return statements.length === 0 ? undefined : `migrate as an administrator, or let one run: ${statements.join('; ')}`
+    return statements.length === 0 ? undefined : `migrate as an administrator, or ask one to run: ${statements.join('; ')}`
   },
 
   async forRoles(context, sharedRoles) {
@@ -101,15 +101,15 @@ export const privileges: PrivilegeAdvisor = {
     const withoutShared = lacking.filter((role) => !held.includes(role))
     const missing = (withoutShared.length > 0 ? withoutShared : lacking).map((role) => quoted(own(role)))
     if (missing.length === 0) return undefined
-    return `if the outbox exists, let an administrator run: GRANT ${missing.join(', ')} TO ${name}; SET DEFAULT ROLE ALL TO ${name}`
+    return `if the outbox exists, ask an administrator to run: GRANT ${missing.join(', ')} TO ${name}; SET DEFAULT ROLE ALL TO ${name}`
   },
 
   async readLimitations(context) {
     const { name, hasGlobally } = await readAccount(context)
     if (hasGlobally('PROCESS')) return []
     return [
-      'the monitor and outbox doctor list open transactions with the privileges of the user who migrates, and this one may not. ' +
-        `Let an administrator run: GRANT PROCESS ON *.* TO ${name}`,
+      'the monitor and outbox doctor cannot list open transactions because the user that ran the migration is missing a privilege. ' +
+        `Ask an administrator to run: GRANT PROCESS ON *.* TO ${name}`,
     ]
   },
 }

@@ -180,7 +180,7 @@ export const reports: Engine['reports'] = {
     repeatable: true,
   }),
 
-  cures: () => ({ trigger: 'as the master, run outbox migrate' }),
+  cures: () => ({ trigger: 'as the master user, run outbox migrate' }),
 
   now: () => ({ sql: `SELECT ${milliseconds('UTC_TIMESTAMP(3)', 'now_ms')}`, repeatable: true }),
 }

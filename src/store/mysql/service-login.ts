@@ -10,7 +10,7 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
   const [role, name] = [`'${login.role}'`, `'${login.name}'@'%'`]
   const sql = `SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS me`
   if (text(single((await database.execute({ sql, repeatable: true }, { deadline })).rows), 'me') === login.role)
-    throw new SchemaError(`the role "${login.role}" is the master user: give the service its own role`)
+    throw new SchemaError(`the role "${login.role}" is the master user: specify a separate role for the service`)
 
   await setPassword(context, name, login)
   // Create the role as a locked account. MySQL can't prepare CREATE ROLE, so the Data API probably can't run it. Password

@@ -115,12 +115,12 @@ export async function requireSettings(context: MigrationContext): Promise<void> 
   const version = text(single(rows), 'version')
   if (version.includes('MariaDB')) {
     throw new SchemaError(
-      `the database is ${version}, and the outbox needs MySQL ${MIN_VERSION} or later: MariaDB is not supported`,
+      `the database is ${version}, but the outbox requires MySQL ${MIN_VERSION} or later: MariaDB is not supported`,
     )
   }
   if (isOlder(version, MIN_VERSION)) {
     throw new SchemaError(
-      `the database is version ${version}, and the outbox needs ${MIN_VERSION} or later (Aurora MySQL 3.07): upgrade the cluster`,
+      `the database is version ${version}, but the outbox requires ${MIN_VERSION} or later (Aurora MySQL 3.07): upgrade the cluster`,
     )
   }
   const unsupported = await readViolations(context, sessionRequirements)

@@ -60,8 +60,8 @@ export async function setPassword(context: MigrationContext, name: string, user:
   } catch (cause) {
     if (!(cause instanceof SqlError) || cause.errorNumber !== ER_NOT_VALID_PASSWORD) throw cause
     throw new PasswordRefusedError(
-      `the password of database user "${user.name}" does not satisfy the server's policy. Put one that does into the ` +
-        `${user.role}'s secret, and migrate again. SHOW VARIABLES LIKE 'validate_password%' lists the rules`,
+      `the password for database user "${user.name}" does not satisfy the server's policy. Store a valid password in the ` +
+        `${user.role}'s secret and migrate again. To see the policy, run SHOW VARIABLES LIKE 'validate_password%'`,
       { cause },
     )
   }
@@ -73,7 +73,9 @@ export const checkUser: Engine['migration']['checkUser'] = async ({ database, de
   const parameters = { name: user.name, role: databaseRoles[user.role] }
   const { rows } = await database.execute({ sql, parameters, repeatable: true }, { deadline })
   if (integer(single(rows), 'ready') === 0)
-    throw new SchemaError(`database user "${user.name}" cannot work as ${parameters.role}: it is missing or lacks privileges`)
+    throw new SchemaError(
+      `database user "${user.name}" cannot act as ${parameters.role}: it does not exist or is missing privileges`,
+    )
 }
 
 /** Runs an idempotent statement. `right` is the privilege to suggest if access is denied. */
@@ -82,10 +84,13 @@ export async function run({ database, deadline }: MigrationContext, sql: string,
     await database.execute({ sql, repeatable: true }, { deadline })
   } catch (error) {
     if (!(error instanceof SqlError) || ![1044, 1142, 1227, 1410].includes(error.errorNumber ?? 0)) throw error
-    const cure = `GRANT ${right} ON *.* to the user that migrates, as the master`
-    throw new SchemaError(`database users: ${error.message}; ${cure}; or make the users yourself (docs/reference/security.md)`, {
-      cause: error,
-    })
+    const cure = `as the master user, GRANT ${right} ON *.* to the user that runs the migration`
+    throw new SchemaError(
+      `database users: ${error.message}; ${cure}, or create the users yourself (docs/reference/security.md)`,
+      {
+        cause: error,
+      },
+    )
   }
 }
 
@@ -95,13 +100,15 @@ const MAX_NAME_CHARACTERS = 32
 async function quotedName({ database, deadline }: MigrationContext, { name, role }: DatabaseUser): Promise<string> {
   if (name.length > MAX_NAME_CHARACTERS || /[\0"'`\\]/.test(name) || isRoleName(name)) {
     throw new SchemaError(
-      `the ${role}'s secret names the database user ${JSON.stringify(name)}: it must be a name of its own, at most ${MAX_NAME_CHARACTERS} characters, without quotes`,
+      `the ${role}'s secret has an invalid user name, ${JSON.stringify(name)}: it must be at most ${MAX_NAME_CHARACTERS} characters long, must not contain quotes or backslashes, and must not be a reserved role name`,
     )
   }
   const sql = `SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS me`
   const { rows } = await database.execute({ sql, repeatable: true }, { deadline })
   if (text(single(rows), 'me') === name) {
-    throw new SchemaError(`database user "${name}" runs the migration: give the ${role} a user of its own in its secret`)
+    throw new SchemaError(
+      `database user "${name}" runs the migration, so the ${role} cannot use it. Specify a separate user in the ${role}'s secret`,
+    )
   }
   return `'${name}'@'%'`
 }

@@ -88,12 +88,12 @@ async function findLogProblems(executor: SqlExecutor, schema: string, options?: 
   const problems: string[] = []
   if (walLevel !== 'logical') {
     problems.push(
-      `wal_level is ${walLevel}, and must be logical: set it and restart the server. On RDS and Aurora, set ` +
+      `wal_level is ${walLevel} but must be logical: set it and restart the server. On RDS and Aurora, set ` +
         'rds.logical_replication to 1 (for a cluster that the stack creates, cluster.create.logicalReplication) and reboot the writer',
     )
   }
   if (boolean(row, 'is_unlogged')) {
-    problems.push(`the table debezium_feed is UNLOGGED: run ALTER TABLE ${quotedSchema(schema)}.debezium_feed SET LOGGED`)
+    problems.push(`the debezium_feed table is UNLOGGED: run ALTER TABLE ${quotedSchema(schema)}.debezium_feed SET LOGGED`)
   }
   return problems
 }

@@ -68,8 +68,8 @@ export const privileges: PrivilegeAdvisor = {
     )
     if (missing === undefined) return []
     return [
-      `this outbox has no roles, because user ${text(missing, 'me')} may not create them. Services, relays and operators must ` +
-        'connect as its owner, and each of them can then read and change all events. To add the roles, migrate again with CREATEROLE',
+      `this outbox has no roles because user ${text(missing, 'me')} is not allowed to create them. Services, relays and operators must ` +
+        'connect as its owner, which lets them read and change all events. To add the roles, migrate again with CREATEROLE',
     ]
   },
 }

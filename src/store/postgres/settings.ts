@@ -87,8 +87,8 @@ async function findStrayGrants({ database, schema, deadline }: MigrationContext)
   const { rows } = await database.execute({ sql: STRAY_GRANTS_SQL, parameters: { schema }, repeatable: true }, { deadline })
   return rows.map(
     (row) =>
-      `${text(row, 'grantee')} has privileges on the outbox's private tables, as ALTER DEFAULT PRIVILEGES without IN SCHEMA gives ` +
-      'them, and may be able to read payloads or change routes. Unless you intend that, grant it the roles of the outbox that it ' +
+      `${text(row, 'grantee')} has privileges on the outbox's private tables and may be able to read payloads or change routes. ` +
+      'ALTER DEFAULT PRIVILEGES without IN SCHEMA can cause this. If it is unintended, grant the outbox roles that this user ' +
       `needs, and then run REVOKE ALL ON ${text(row, 'tables')} FROM ${text(row, 'grantee')}`,
   )
 }

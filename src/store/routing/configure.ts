@@ -47,8 +47,8 @@ function refuseLongPatterns(routes: readonly { readonly eventType: string }[]): 
     const chars = Array.from(eventType).length
     if (chars <= MAX_MYSQL_PATTERN_CHARS) continue
     const field = `routes[${index}].eventType`
-    const allowed = `at most ${MAX_MYSQL_PATTERN_CHARS} characters on MySQL, where _, % and \\ count twice`
-    throw new ConfigurationError(field, `${field} must have ${allowed}. Seen: ${chars}`)
+    const allowed = `at most ${MAX_MYSQL_PATTERN_CHARS} characters long on MySQL, where _, % and \\ count twice`
+    throw new ConfigurationError(field, `${field} must be ${allowed}, but its length is ${chars}`)
   }
 }
 

@@ -87,8 +87,8 @@ async function lockAndCheck(transaction: SqlExecutor, context: MigrationContext,
   const latestMs = Date.parse(time)
   if (latestMs > own.startedAtMs && latestMs < clock.epochMs() + MAX_CLOCK_SKEW_MS) {
     throw new SupersededError(
-      `this migration has stopped, because a later one began at ${time} (request ${id}), as it does in a rollback. ` +
-        'The destinations and routes are those of the later one',
+      `this migration stopped because a later one started at ${time} (request ${id}), which is expected during a rollback. ` +
+        "The later migration's destinations and routes apply",
     )
   }
   const invocation = `${new Date(own.startedAtMs).toISOString()} ${own.id}`

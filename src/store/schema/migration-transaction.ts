@@ -47,7 +47,7 @@ export async function migrationTransaction<Result>(
       // Prefer the database error because it's more informative than a timeout.
       if (telling === undefined || error.sqlState !== undefined) telling = error
       if (deadline.remainingMs() <= waitMs) {
-        const reason = `not applied to schema "${schema}" in the time given; last failure: ${telling.message}`
+        const reason = `not applied to schema "${schema}" before the deadline; last failure: ${telling.message}`
         throw new SchemaError(`${name}: ${reason}`, { cause: telling })
       }
       await clock.sleep(waitMs)

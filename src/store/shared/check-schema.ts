@@ -29,12 +29,12 @@ export function checkSchema(meta: OutboxMeta | null, { relayVersion, installatio
     )
   if (isOlder(relayVersion, meta.minRelayVersion)) {
     return refuse(
-      `the outbox in schema "${schema}" is too new: it needs relay ${meta.minRelayVersion} or later, this is ${relayVersion}; deploy the newer release`,
+      `the outbox in schema "${schema}" is too new: it needs relay ${meta.minRelayVersion} or later, but this is ${relayVersion}; deploy the newer release`,
     )
   }
   if (meta.schemaVersion < schemaVersion) {
     return refuse(
-      `the outbox in schema "${schema}" has schema version ${meta.schemaVersion}, this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
+      `the outbox in schema "${schema}" has schema version ${meta.schemaVersion}, but this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
     )
   }
   if (meta.installation !== null && meta.installation !== installation) {
@@ -59,7 +59,7 @@ export async function readSchemaCheck(
     if (!(error instanceof SqlError)) throw error
     if (isMissingOutbox(error)) return checkSchema(null, expectation)
     if (!isPermissionDenied(error)) throw error
-    const reason = `the database user may not read the outbox in schema "${expectation.schema}": grant it outbox_relay, outbox_cleanup, outbox_monitor or outbox_operator`
+    const reason = `the database user is not allowed to read the outbox in schema "${expectation.schema}": grant it outbox_relay, outbox_cleanup, outbox_monitor or outbox_operator`
     return { ok: false, reason, cause: error }
   }
 }

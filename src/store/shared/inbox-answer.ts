@@ -29,10 +29,11 @@ export function sessionIn(rows: readonly SqlRow[]): string | undefined {
 function valueIn(rows: readonly SqlRow[], column: string, pattern: RegExp, allowed: string): string {
   const value = rows[0]?.[column]
   if (rows.length === 1 && pattern.test(String(value))) return String(value)
-  const seen = rows.length !== 1 ? `${rows.length} rows` : value === undefined ? 'no such column' : `another ${typeof value}`
+  const seen =
+    rows.length !== 1 ? `${rows.length} rows` : value === undefined ? 'no such column' : `an unexpected ${typeof value}`
   throw new ConfigurationError(
     'database',
-    `the inbox cannot read its result: it expected one row with ${allowed} in "${column}", and got ${seen}. ` +
-      'Use a connection without options or plugins that change rows',
+    `the inbox cannot read its result: it expected one row with ${allowed} in "${column}", but got ${seen}. ` +
+      'Use a connection without options or plugins that transform results',
   )
 }

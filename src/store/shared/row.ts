@@ -36,7 +36,7 @@ export function boolean(row: SqlRow, column: string): boolean {
 
 function mismatch(column: string, wanted: string, value: SqlValue | undefined): never {
   const found = value === undefined ? 'missing' : value === null ? 'null' : typeof value
-  throw new SqlError('permanent', `column "${column}" of the answer is ${found}, not ${wanted}`, {
+  throw new SqlError('permanent', `column "${column}" in the query result is ${found}, not ${wanted}`, {
     errorName: 'UnexpectedAnswer',
   })
 }
@@ -45,7 +45,7 @@ function mismatch(column: string, wanted: string, value: SqlValue | undefined): 
 export function single(rows: readonly SqlRow[]): SqlRow {
   const [row] = rows
   if (row === undefined || rows.length > 1) {
-    throw new SqlError('permanent', `the answer has ${rows.length} rows, not 1`, { errorName: 'UnexpectedAnswer' })
+    throw new SqlError('permanent', `the query returned ${rows.length} rows instead of 1`, { errorName: 'UnexpectedAnswer' })
   }
   return row
 }

@@ -223,7 +223,7 @@ it('fails no INSERT after the table has changed, and doctor names the change', a
   await admin.query('DROP TABLE box')
   expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('dropped or renamed') })
   await rig.createTable('event_type text, body text')
-  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('lacks the trigger') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('has a missing or disabled trigger') })
   await rig.adopt({ map: ['payload=body'] })
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })

@@ -54,25 +54,29 @@ const dropLater = (table: string) => onTestFinished(() => run(`DROP TABLE IF EXI
 const swap = 'ALTER TABLE box RENAME TO other; ALTER TABLE rebuilt RENAME TO box'
 
 const changes: readonly (readonly [name: string, sql: string | null, problem: string | null])[] = [
-  ['a trigger is dropped', on('DROP TRIGGER $send ON box', 'DROP TRIGGER $send'), 'lacks the trigger'],
-  ['a trigger is disabled', on('ALTER TABLE box DISABLE TRIGGER $send', null), 'lacks the trigger'],
-  ['a trigger fires only on a replica', on('ALTER TABLE box ENABLE REPLICA TRIGGER $send', null), 'lacks the trigger'],
+  ['a trigger is dropped', on('DROP TRIGGER $send ON box', 'DROP TRIGGER $send'), 'has a missing or disabled trigger'],
+  ['a trigger is disabled', on('ALTER TABLE box DISABLE TRIGGER $send', null), 'has a missing or disabled trigger'],
+  [
+    'a trigger fires only on a replica',
+    on('ALTER TABLE box ENABLE REPLICA TRIGGER $send', null),
+    'has a missing or disabled trigger',
+  ],
   ['the table is dropped', 'DROP TABLE box', 'dropped or renamed'],
   ['the table is renamed', 'ALTER TABLE box RENAME TO other', 'dropped or renamed'],
   [
     'a partitioned table is swapped in',
     on(`CREATE TABLE rebuilt (LIKE box) PARTITION BY HASH (id); ${swap}`, null),
-    'lacks the trigger',
+    'has a missing or disabled trigger',
   ],
-  ['the table gets a child', on('CREATE TABLE other () INHERITS (box)', null), 'child table other'],
-  ['a mapped column is dropped', 'ALTER TABLE box DROP COLUMN k', 'k is gone'],
-  ['a marked column is renamed', 'ALTER TABLE box RENAME COLUMN sent TO done', 'sent is gone'],
+  ['the table gets a child', on('CREATE TABLE other () INHERITS (box)', null), 'child table, other,'],
+  ['a mapped column is dropped', 'ALTER TABLE box DROP COLUMN k', 'k no longer exists'],
+  ['a marked column is renamed', 'ALTER TABLE box RENAME COLUMN sent TO done', 'sent no longer exists'],
   [
     'a mapped column gets another type',
     on('ALTER TABLE box ALTER k TYPE char(3)', 'ALTER TABLE box MODIFY k char(3)'),
     'k was text',
   ],
-  ['a default reads another column', on(null, 'ALTER TABLE box ADD COLUMN note text DEFAULT (k)'), 'wrong values in note'],
+  ['a default reads another column', on(null, 'ALTER TABLE box ADD COLUMN note text DEFAULT (k)'), 'incorrect values in note'],
   ['the table is rebuilt in place', on('VACUUM FULL box', 'ALTER TABLE box PARTITION BY HASH (id) PARTITIONS 2'), null],
   ['a column is added', 'ALTER TABLE box ADD COLUMN note text', null],
 ]
@@ -96,8 +100,8 @@ it('reports a table that was swapped in, until the cure has sent the missed rows
   await rig.adopt(marked)
   await run(`CREATE TABLE rebuilt ${on('(LIKE box INCLUDING INDEXES)', 'LIKE box')}; ${swap}`)
   await admin.query("INSERT INTO box VALUES (1, 'A', 'k', '{}', false)")
-  expect(await monitor()).toEqual([like('lacks the trigger'), 1])
-  expect(await status()).toMatch(/box lacks the trigger[^]*run outbox adopt again/)
+  expect(await monitor()).toEqual([like('has a missing or disabled trigger'), 1])
+  expect(await status()).toMatch(/box has a missing or disabled trigger[^]*run outbox adopt again/)
 
   await rig.adopt(marked)
   expect([await monitor(), await rig.sourceIds()]).toEqual([[], ['1']])
@@ -138,7 +142,7 @@ it.skipIf(isMysql)('checks each partition, needs no lock on the table, and knows
   await admin.script('BEGIN; LOCK TABLE box')
   expect(await monitor().finally(() => admin.query('COMMIT'))).toEqual([])
   await admin.query('ALTER TABLE box_1 DISABLE TRIGGER ALL')
-  expect(await monitor()).toEqual([like('lacks the trigger'), 1])
+  expect(await monitor()).toEqual([like('has a missing or disabled trigger'), 1])
 })
 
 it.runIf(isMysql)('says what to grant if the user who migrated cannot see the table', async () => {

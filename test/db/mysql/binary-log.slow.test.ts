@@ -59,7 +59,7 @@ describe('Debezium', () => {
 
   it('is refused, before anything is created, if the binary log ignores the schema', async () => {
     await expect(install(migrationContext(url, 'ignored'), destinations)).rejects.toThrow(
-      'binlog-ignore-db is other,ignored, and must not include ignored',
+      'binlog-ignore-db is other,ignored but must not include ignored',
     )
     expect(await schemasNamed('ignored')).toEqual([])
   })
@@ -114,7 +114,7 @@ describe('Debezium', () => {
     await rig.deploy({ hook: { type: 'webhook', url: 'https://127.0.0.1/' } })
     await setGlobal('binlog_row_image', 'MINIMAL')
     const { warnings } = await install(migrationContext(url, 'outbox'), destinations)
-    expect(warnings).toContainEqual(expect.stringContaining('binlog_row_image is MINIMAL, and must be FULL'))
+    expect(warnings).toContainEqual(expect.stringContaining('binlog_row_image is MINIMAL but must be FULL'))
   })
 })
 
@@ -156,6 +156,6 @@ describe('a replica', () => {
     onTestFinished(async () => {
       await rig.query('STOP REPLICA')
     })
-    await expect.poll(() => checkPlacement(rig.database, 'outbox')).toEqual([expect.stringContaining('this server replicates')])
+    await expect.poll(() => checkPlacement(rig.database, 'outbox')).toEqual([expect.stringContaining('this server is a replica')])
   })
 })

@@ -83,7 +83,7 @@ describe('a migration', () => {
     const inspect = async () => (await inspectSchema({ ...within(altered), database })).problems
     const problems = await inspect()
     expect(problems.map(({ problem }) => problem)).toEqual([
-      expect.stringMatching(/^table writer_locks has the collation \w+_ci/),
+      expect.stringMatching(/^table writer_locks uses the case-insensitive collation \w+_ci/),
     ])
     await api.query(problems[0]!.cure)
     expect(await inspect()).toEqual([])
@@ -139,7 +139,7 @@ describe("the migration's checks of the MySQL server", async () => {
       await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
       await owner.query(`REVOKE ${privilege} ON *.* FROM master`)
       const { database } = migrationContext(server.url('').replace('root:', 'master:'), 'unprivileged')
-      await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`lacks privileges.*${privilege}`))
+      await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`is missing privileges.*${privilege}`))
       expect(await owner.query(`SHOW DATABASES LIKE 'unprivileged'`)).toEqual([])
       await owner.query(`GRANT ${privilege} ON *.* TO master`)
     },
@@ -162,7 +162,7 @@ describe("the migration's checks of the MySQL server", async () => {
         return { ...result, rows: result.rows.map((row) => ('version' in row ? { ...row, version: '8.0.28' } : row)) }
       },
     }
-    await expect(migrate(old, within('elsewhere'))).rejects.toThrow(/version 8.0.28, and the outbox needs 8.0.31 or later/)
+    await expect(migrate(old, within('elsewhere'))).rejects.toThrow(/version 8.0.28, but the outbox requires 8.0.31 or later/)
   })
 })
 

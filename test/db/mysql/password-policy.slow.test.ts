@@ -70,7 +70,7 @@ it('only the passwords that the policy refuses are replaced, and a previous logi
   await execute(`INSTALL COMPONENT 'file://component_validate_password'`)
 
   await execute('SET GLOBAL validate_password.length = 50')
-  expect(await migrate()).toMatch(/password of database user "local_relay_2" does not satisfy the server's policy/)
+  expect(await migrate()).toMatch(/password for database user "local_relay_2" does not satisfy the server's policy/)
   expect(await loginOf('relay')).toEqual(previous)
 
   await execute('SET GLOBAL validate_password.length = 8')

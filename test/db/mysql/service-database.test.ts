@@ -35,7 +35,7 @@ it.each(['migrator', 'script'])(
     const schema = newName('outbox')
     if (by === 'script') await server.run(schemaSql({ schema, engine: 'mysql' }))
     expect((await migrateFrom(shop, schema)).warnings).toEqual([])
-    const refusal = `belongs to the database "${shop}", but this connection names "${staging}"`
+    const refusal = `belongs to the database "${shop}", but this connection uses "${staging}"`
     await expect(migrateFrom(staging, schema, 'staged')).rejects.toThrow(refusal)
     await expect(startRelay(staging, schema)).rejects.toThrow(refusal)
     expect(await server.query(`SELECT destination FROM ${schema}.routes`)).toEqual([{ destination: 'live' }])

@@ -162,7 +162,7 @@ describe("the error for a master user's missing privilege", () => {
     const { made, secret } = user('relay', 'other_relay')
     const refused = makeUsers(context(other), [made])
     await expect(refused).rejects.toThrow(
-      /permission denied to grant role "outbox_relay"; as whoever made the role, GRANT outbox_relay TO "other_master" WITH ADMIN OPTION; or make the users yourself \(docs\/reference\/security\.md\)$/,
+      /permission denied to grant role "outbox_relay"; as the user that created the role, run GRANT outbox_relay TO "other_master" WITH ADMIN OPTION, or create the users yourself \(docs\/reference\/security\.md\)$/,
     )
     await superuser.query('GRANT outbox_relay TO "other_master" WITH ADMIN OPTION')
     await makeUsers(context(other), [made])
@@ -174,7 +174,7 @@ describe("the error for a master user's missing privilege", () => {
     await superuser.query('CREATE ROLE theirs_relay LOGIN')
     const { made, secret } = user('relay', 'theirs_relay')
     await expect(makeUsers(context(other), [made])).rejects.toThrow(
-      /as whoever made it, GRANT "theirs_relay" TO "third_master" WITH ADMIN OPTION/,
+      /as the user that created it, run GRANT "theirs_relay" TO "third_master" WITH ADMIN OPTION/,
     )
     await superuser.query('GRANT theirs_relay TO third_master WITH ADMIN OPTION')
     await superuser.query('GRANT outbox_relay TO theirs_relay')
@@ -185,14 +185,14 @@ describe("the error for a master user's missing privilege", () => {
   it('names the GRANT if the cluster restricts passwords to members of a role', async () => {
     refusal = 'ERROR: must be a member of rds_password to alter passwords; SQLState: 42501'
     await expect(makeUsers(context(owner), [user('relay', 'restricted_relay').made])).rejects.toThrow(
-      /must be a member of rds_password to alter passwords; as the master, GRANT rds_password TO the user that migrates; or/,
+      /must be a member of rds_password to alter passwords; as the master user, GRANT rds_password TO the user that runs the migration, or/,
     )
   })
 
   it('names the statement if the master may not create users', async () => {
     const other = await master('plain_user', '')
     await expect(makeUsers(context(other), [user('relay', 'no_relay').made])).rejects.toThrow(
-      /permission denied to create role; as a superuser, ALTER ROLE "plain_user" CREATEROLE/,
+      /permission denied to create role; as a superuser, run ALTER ROLE "plain_user" CREATEROLE/,
     )
   })
 })
@@ -209,7 +209,7 @@ describe('a user name', () => {
     'é'.repeat(32),
   ])('is rejected: %s', async (name) => {
     await expect(makeUsers(context(owner), [user('relay', name).made])).rejects.toThrow(
-      /runs the migration|must be a name of its own, at most 63 bytes, without quotes/,
+      /runs the migration|must be at most 63 bytes long, must not contain quotes, and must not be a reserved role name/,
     )
   })
 
@@ -222,7 +222,7 @@ describe('a user name', () => {
 
 it('a user that is missing, or lost its privileges, does not pass the check', async () => {
   const { made } = user('relay', 'checked_relay')
-  const refusal = 'database user "checked_relay" cannot work as outbox_relay: it is missing or lacks privileges'
+  const refusal = 'database user "checked_relay" cannot act as outbox_relay: it does not exist or is missing privileges'
   await expect(checkUser(context(owner), made)).rejects.toThrow(refusal)
   await makeUsers(context(owner), [made])
   await checkUser(context(owner), made)

@@ -53,7 +53,7 @@ describe('a migration', () => {
   })
 
   test('rejects a schema name that would need escaping', async () => {
-    await expect(migrate(database, within('a"; DROP SCHEMA public'))).rejects.toThrow(/plain lower-case name/)
+    await expect(migrate(database, within('a"; DROP SCHEMA public'))).rejects.toThrow(/plain lowercase name/)
   })
 
   test('is applied once by three concurrent migrators', async () => {
@@ -108,7 +108,7 @@ describe('a migration', () => {
     await other.query('ROLLBACK')
     expect(failure).toBeInstanceOf(SchemaError)
     expect((failure as Error).message).toMatch(
-      /^functions\/claim\.sql: not applied to schema "s\d+" in the time given; last failure: .*lock timeout/,
+      /^functions\/claim\.sql: not applied to schema "s\d+" before the deadline; last failure: .*lock timeout/,
     )
   })
 
@@ -130,7 +130,7 @@ describe('an unknown schema', () => {
     await api.db.query(`UPDATE ${schema}.migrations SET checksum = repeat('e', 64) WHERE name = '0002-queue.sql'`)
     await expect(migrate(database, within(schema))).rejects.toThrow(
       new RegExp(
-        `^migration 0002-queue\\.sql was applied to schema "${schema}" with another text \\(checksum eeeeeeeeeeee, this release has 0002-queue`,
+        `^migration 0002-queue\\.sql was applied to schema "${schema}" with different contents \\(checksum eeeeeeeeeeee, this release has 0002-queue`,
       ),
     )
   })
@@ -140,7 +140,7 @@ describe('an unknown schema', () => {
     await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
     await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99, min_relay_version = '9.1.0'`)
     await expect(migrate(database, within(schema))).rejects.toThrow(
-      `schema "${schema}" belongs to a newer release: it needs 9.1.0 or later, this is ${relayVersion}; migrate with that one`,
+      `schema "${schema}" belongs to a newer release: it needs 9.1.0 or later, but this is ${relayVersion}. Migrate with the newer release`,
     )
   })
 
@@ -169,7 +169,7 @@ describe('an unknown schema', () => {
     await api.db.query(`CREATE SCHEMA ${schema}; SET search_path = ${schema}; ${statements.join('; ')}; RESET search_path`)
     const before = await describeSchema(schema)
     await expect(migrate(database, within(schema))).rejects.toThrow(
-      `schema "${schema}" holds tables that are not the outbox's (${names}): the outbox needs a schema of its own; choose another name (setting schema`,
+      `schema "${schema}" contains unrelated tables (${names}), but the outbox requires a dedicated schema. Set schema to a different name`,
     )
     expect(await describeSchema(schema)).toEqual(before)
   })

@@ -14,7 +14,7 @@ const destinations = { cdc: { type: 'debezium', topic: 'orders' } } as const
 
 test('without logical WAL, the first Debezium destination is rejected before anything is created', async () => {
   await expect(install(migrationContext(server.url(), 'fresh'), destinations)).rejects.toThrow(
-    /wal_level is replica, and must be logical/,
+    /wal_level is replica but must be logical/,
   )
   expect(await rig.query(`SELECT FROM pg_namespace WHERE nspname = 'fresh'`)).toEqual([])
 })

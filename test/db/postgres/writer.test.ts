@@ -96,7 +96,7 @@ describe('a transaction', () => {
       service.database.transaction((tx) => createOutbox({ schema: 'elsewhere' }).write(tx, [created(1)])),
     ).rejects.toThrow(/42P01|3F000/)
     expect(service.server.requests.some((request) => request.sql?.includes('"elsewhere".events') === true)).toBe(true)
-    expect(() => createOutbox({ schema: 'a"b' })).toThrow('schema must be a plain lower-case name')
+    expect(() => createOutbox({ schema: 'a"b' })).toThrow('schema must be a plain lowercase name')
   })
 })
 

@@ -485,7 +485,7 @@ describe('a migration that CloudFormation has cancelled', () => {
       'a q1 X',
       'shop',
     )
-    await expect(install(cancelled, 'b q1 X', 'store', 'shop')).rejects.toThrow(/a later one began at 2\d{3}-/)
+    await expect(install(cancelled, 'b q1 X', 'store', 'shop')).rejects.toThrow(/a later one started at 2\d{3}-/)
     expect(await rig.query('SELECT installation FROM outbox.meta')).toEqual([{ installation: 'shop' }])
     expect(await rig.query(`SELECT name FROM outbox.destinations WHERE name <> ''`)).toEqual([{ name: 'a' }])
     const changes = statements.slice(statements.findIndex((sql) => sql.includes('SET installation')) - 2)

@@ -25,7 +25,7 @@ await rig.query(
   `CREATE TABLE ${SCHEMA}.meta AS SELECT 17 AS schema_version, '0.1.0' AS min_relay_version, 'shop' AS installation`,
 )
 
-const ADVICE = `needs schema version ${schemaVersion}, and "${SCHEMA}" has 17: run "outbox migrate"`
+const ADVICE = `needs schema version ${schemaVersion}, but "${SCHEMA}" is at version 17: run "outbox migrate"`
 
 test.each(['erase --key jane --dry-run', 'erase --key jane --reason asked', 'refused', 'adopt --table orders --undo'])(
   'outbox %s says to migrate an old schema',

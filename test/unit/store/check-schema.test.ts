@@ -36,17 +36,17 @@ describe('the schema check of an incompatible outbox', () => {
     [
       'an outbox that is too new',
       { ...meta, minRelayVersion: '0.10.3' },
-      'the outbox in schema "public" is too new: it needs relay 0.10.3 or later, this is 0.10.2; deploy the newer release',
+      'the outbox in schema "public" is too new: it needs relay 0.10.3 or later, but this is 0.10.2; deploy the newer release',
     ],
     [
       'an outbox that is too new by its first number',
       { ...meta, minRelayVersion: '1.0.0' },
-      'the outbox in schema "public" is too new: it needs relay 1.0.0 or later, this is 0.10.2; deploy the newer release',
+      'the outbox in schema "public" is too new: it needs relay 1.0.0 or later, but this is 0.10.2; deploy the newer release',
     ],
     [
       'an outbox that was not migrated',
       { ...meta, schemaVersion: 2 },
-      `the outbox in schema "public" has schema version 2, this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
+      `the outbox in schema "public" has schema version 2, but this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
     ],
     [
       'the outbox of another installation, naming both',
@@ -68,7 +68,9 @@ describe('the schema check of an incompatible outbox', () => {
   })
 
   test('reports an unreadable outbox with one line of advice', async () => {
-    expect(reason(await readSchemaCheck(failing('42501'), expectation))).toMatch(/^the database user may not read the outbox/)
+    expect(reason(await readSchemaCheck(failing('42501'), expectation))).toMatch(
+      /^the database user is not allowed to read the outbox/,
+    )
   })
 
   test.each(['28P01', undefined])('rethrows any other failure (%s)', async (sqlState) => {

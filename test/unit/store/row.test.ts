@@ -16,12 +16,12 @@ describe('a result column', () => {
   })
 
   test.each([
-    [() => text(row, 'tries'), 'column "tries" of the answer is number, not text'],
-    [() => integer(row, 'id'), 'column "id" of the answer is string, not an integer'],
-    [() => bigint(row, 'destination'), 'column "destination" of the answer is null, not an integer'],
-    [() => boolean(row, 'gone'), 'column "gone" of the answer is missing, not a boolean'],
-    [() => single([]), 'the answer has 0 rows, not 1'],
-    [() => single([row, row]), 'the answer has 2 rows, not 1'],
+    [() => text(row, 'tries'), 'column "tries" in the query result is number, not text'],
+    [() => integer(row, 'id'), 'column "id" in the query result is string, not an integer'],
+    [() => bigint(row, 'destination'), 'column "destination" in the query result is null, not an integer'],
+    [() => boolean(row, 'gone'), 'column "gone" in the query result is missing, not a boolean'],
+    [() => single([]), 'the query returned 0 rows instead of 1'],
+    [() => single([row, row]), 'the query returned 2 rows instead of 1'],
   ])('fails permanently with its name if it has another type', (read, message) => {
     expect(read).toThrow(expect.objectContaining({ message, kind: 'permanent', errorName: 'UnexpectedAnswer' }))
   })

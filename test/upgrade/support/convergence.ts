@@ -268,8 +268,8 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     const { problems = [] } = await converge(schema)
     expect(problems.map(({ problem }) => problem)).toEqual([
       'table routes has no primary key',
-      'column audit.at has lost its default',
-      `column passes.version has type varchar(3), and must have ${isMysql ? 'varchar(255)' : 'text'}`,
+      'column audit.at is missing its default',
+      `column passes.version has type varchar(3) but must be ${isMysql ? 'varchar(255)' : 'text'}`,
       'column passes.totals is missing',
     ])
     expect((await doctor(schema)).help).toContain(problems[0]!.cure)

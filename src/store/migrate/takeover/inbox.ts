@@ -21,14 +21,14 @@ export async function linkInbox(context: MigrationContext, inbox: Format1Table):
   const name = `${inbox.schema}.outbox_inbox`
   const leaveAlone = (reason: string): TakeoverReport => ({
     takenOver: [],
-    warnings: [`${name} was not linked with ${context.schema}.inbox, because ${reason}`],
+    warnings: [`${name} was not linked with ${context.schema}.inbox because ${reason}`],
   })
   if (inbox.state === 'finished') return nothingTakenOver
   if (!inbox.isOwned) return leaveAlone('it belongs to another user: run outbox migrate --inbox as that user')
   if (inbox.state === 'untouched' && (await servesTwoConsumers(context, inbox))) {
     return leaveAlone(
-      'both hold the same recent events. If two consumers use them, linking would make each skip events. If one consumer does, ' +
-        `delete the rows of ${name} that the other table has too, and run outbox migrate --inbox`,
+      'both contain the same recent events. If two consumers use them, linking would make each skip events. If only one consumer uses them, ' +
+        `delete the rows from ${name} that exist in both tables, then run outbox migrate --inbox`,
     )
   }
   await runSteps({ context, oldSchema: inbox.schema, table: 'outbox_inbox' }, [

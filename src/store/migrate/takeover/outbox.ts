@@ -43,7 +43,9 @@ export async function refuseUndecidedBuses({ context, oldSchema }: Takeover, und
   const { rows } = await context.database.execute({ sql, repeatable: true }, context)
   if (rows.length > 0) return
   const decisions = undecidedBuses.map(describeUndecidedBus).join('; ')
-  throw new SchemaError(`the outbox comes from format 1 in schema "${oldSchema}", and its stack may have a bus. ${decisions}`)
+  throw new SchemaError(
+    `the outbox was upgraded from format 1 in schema "${oldSchema}", so its stack may already have a bus. ${decisions}`,
+  )
 }
 
 function describeUndecidedBus(name: string): string {
@@ -65,9 +67,9 @@ export async function refuseSharedSchema(context: MigrationContext): Promise<voi
     .find((name) => name !== 'migrations' || !catalogue.has('column migrations.checksum'))
   if (foreign === undefined || catalogue.has('column meta.min_relay_version')) return
   throw new SchemaError(
-    `schema "${schema}" holds a format 1 outbox and other tables, such as ${foreign}, but the outbox now needs a schema of its ` +
-      `own: set schema to a new name${schema === 'outbox' ? '' : ', such as "outbox"'}. The migration finds the old outbox by ` +
-      `the installation in ${schema}.outbox_meta, and INSERT INTO ${schema}.outbox goes on working`,
+    `schema "${schema}" contains a format 1 outbox and other tables, such as ${foreign}, but the outbox now requires a dedicated ` +
+      `schema: set schema to a new name${schema === 'outbox' ? '' : ', such as "outbox"'}. The migration finds the old outbox using ` +
+      `the installation in ${schema}.outbox_meta, and INSERT INTO ${schema}.outbox continues to work`,
   )
 }
 
@@ -82,7 +84,7 @@ export async function moveOutbox(takeover: Takeover): Promise<void> {
   const reservedMs = deadline.remainingMs() * SHARE_OF_TIME_FOR_SWITCH
   const requireTime = (): void => {
     if (deadline.remainingMs() < reservedMs)
-      throw new SchemaError('too little time is left to switch, so the old relays still run')
+      throw new SchemaError('there is not enough time left to switch over, so the old relays are still running')
   }
   try {
     await runSteps(takeover, [
@@ -123,6 +125,6 @@ export async function buildSearchIndexes(context: MigrationContext): Promise<rea
     return (await buildIndexes(target, await readCatalogue(target))).problems
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error
-    return [{ problem: `the search indexes of events were not built (${error.message})`, cure: 'outbox migrate' }]
+    return [{ problem: `the search indexes on the events table were not built (${error.message})`, cure: 'outbox migrate' }]
   }
 }

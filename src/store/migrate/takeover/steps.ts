@@ -47,8 +47,8 @@ export async function runSteps(takeover: Takeover, steps: readonly [Step, ...Ste
     const step = steps[index]
     if (step === undefined || progress.newSchema !== context.schema) {
       throw new SchemaError(
-        `another migration began to take ${oldSchema}.${table} over into schema "${progress.newSchema}", ` +
-          `and is at step "${progress.step}": run that one again`,
+        `another migration started moving ${oldSchema}.${table} to schema "${progress.newSchema}" ` +
+          `and is at step "${progress.step}": rerun that migration to finish the takeover`,
       )
     }
     await step.before?.()

@@ -64,7 +64,7 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
 
 function obstacleOf(engine: string | null): string | null {
   if (engine === null) return 'is not a table'
-  return engine === 'InnoDB' ? null : `uses the engine ${engine}. It must use InnoDB, which has transactions`
+  return engine === 'InnoDB' ? null : `uses the ${engine} storage engine. It must use InnoDB, which supports transactions`
 }
 
 /** Creates a temporary table, which is the only way to get an expression's type. The WHERE clause rejects aggregates. */
@@ -111,7 +111,7 @@ export const readLaterTriggers: AdoptionEngine['readLaterTriggers'] = async (exe
   return triggers
     .slice(triggers.indexOf(own) + 1)
     .filter(({ name }) => !name.startsWith('outbox_adopt_'))
-    .map((trigger) => ({ ...trigger, fix: `create it again with PRECEDES ${own.name}` }))
+    .map((trigger) => ({ ...trigger, fix: `recreate it with PRECEDES ${own.name}` }))
 }
 
 /** Returns each account as user@host, or undefined if this user may not list them. */
