@@ -123,5 +123,7 @@ it('the local stack takes a secret of an AWS account from a variable, and passes
     NODE_USE_ENV_PROXY: '1',
   }
   expect(credentialEnvironment(destinations, { ...needed, AWS_PROFILE: 'production' })).toEqual(needed)
-  expect(() => credentialEnvironment(destinations, { LOGIN: 'b' })).toThrow('OUTBOX_SECRET_PARTNER_EU, which is not set')
+  expect(() => credentialEnvironment(destinations, { LOGIN: 'b' })).toThrow(
+    'OUTBOX_SECRET_PARTNER_EU environment variable, which is not set',
+  )
 })
