@@ -207,12 +207,12 @@ it('fails no INSERT after the table has changed, and doctor names the change', a
 
   await admin.query(on('ALTER TABLE box ALTER event_type TYPE text', 'ALTER TABLE box MODIFY event_type TEXT'))
   await service.query(`INSERT INTO box VALUES (2, 'A', '[2]', false)`)
-  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like(/event_type was .*20.* and is text/) })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like(/event_type was .*20.* and is now text/) })
 
   await admin.query('ALTER TABLE box RENAME COLUMN payload TO body')
   await admin.query('ALTER TABLE box DROP COLUMN sent')
   await service.query(`INSERT INTO box VALUES (3, 'A', '[3]')`)
-  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('payload is gone') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('payload no longer exists') })
   expect(await rig.refused()).toMatchObject([{ source_id: '3', event_type: 'A' }])
 
   await rig.adopt({ map: ['payload=body'] })

@@ -85,6 +85,6 @@ test('the cleanup role may prune lock rows', async () => {
 test('a pattern that is too long for the table of routes is refused by its name', async () => {
   const routes = [{ eventType: '_'.repeat(128), to: 'queue' }]
   await expect(configure(database, schema, { destinations: ['queue'], routes })).rejects.toThrow(
-    /^routes\[0\].eventType .* Seen: 256$/,
+    /^routes\[0\].eventType .* its length is 256$/,
   )
 })
