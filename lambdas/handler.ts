@@ -66,7 +66,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
     readSecret,
     clock: systemClock,
     onStale: ({ setting, message }) => {
-      telemetry.log('configuration-error', { setting, reason: `${message}. The previous settings stay in use` })
+      telemetry.log('configuration-error', { setting, reason: `${message}. Continuing with the previous settings` })
     },
   })
   const wire = (environment: Environment): Wiring<Result> => {

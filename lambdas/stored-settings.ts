@@ -38,7 +38,7 @@ export function createEnvironmentLoader(options: EnvironmentLoaderOptions): (dea
     const stored = joinSettings(await Promise.all(arns.split(' ').map((arn) => readSecret(arn))))
     const deployed = environment[storedSettingsVariables.revision]
     if (revision === 'deployed' && stored.revision !== deployed)
-      throw new Error(`they have revision ${stored.revision}, not ${deployed}`)
+      throw new Error(`found revision ${stored.revision}, but expected ${deployed}`)
     return stored
   }
 

@@ -12,7 +12,7 @@ variable "installation" {
 }
 
 variable "take_over_from" {
-  description = "Take the outbox over from this installation. Remove it afterwards. Default: none."
+  description = "The installation to take over the outbox from. Remove this setting after the takeover. Default: none."
   type        = string
   default     = null
 
@@ -35,7 +35,7 @@ variable "schema" {
 }
 
 variable "connection" {
-  description = "How the functions reach the database. `direct` connects from a VPC. With `direct-migration`, only the migration does."
+  description = "How the functions reach the database. `direct` connects from a VPC. With `direct-migration`, only the migration connects directly."
   type        = string
   default     = "data-api"
   nullable    = false
@@ -53,14 +53,14 @@ variable "event_source" {
 }
 
 variable "profile" {
-  description = "`continuous` delivers events immediately. `drain` delivers them at each tick, so that the cluster can auto-pause in between."
+  description = "`continuous` delivers events immediately. `drain` delivers them once per schedule interval so that the cluster can auto-pause in between."
   type        = string
   default     = "continuous"
   nullable    = false
 
   validation {
     condition     = var.profile != "on-demand"
-    error_message = "The module does not have the profile \"on-demand\" yet. Use \"drain\", or deploy with the CDK."
+    error_message = "The module does not support the \"on-demand\" profile yet. Use \"drain\", or deploy with the CDK."
   }
 
   validation {
@@ -70,7 +70,7 @@ variable "profile" {
 }
 
 variable "tick_minutes" {
-  description = "The interval at which relay passes start. For `drain`, one of 10, 12, 15, 20, 30, 60. For `continuous`, at most 60. Default: 1; in `drain` 10."
+  description = "The interval between scheduled invocations of the relay, in minutes. With `continuous`, specify up to 60. With `drain`, specify 10, 12, 15, 20, 30 or 60. Default: 1; 10 with `drain`."
   type        = number
   default     = null
 
@@ -93,7 +93,7 @@ variable "relays" {
 }
 
 variable "reserved_concurrency" {
-  description = "The relay function's reserved concurrency: at least 2 for each relay. Lambda rejects it if fewer than 100 executions stay unreserved, as in many new accounts. Default: the account's unreserved concurrency."
+  description = "The relay function's reserved concurrency. Specify at least 2 per relay. Lambda rejects a value that leaves fewer than 100 unreserved executions, which is common in new accounts. Default: the account's unreserved concurrency."
   type        = number
   default     = null
 
@@ -104,7 +104,7 @@ variable "reserved_concurrency" {
 }
 
 variable "relay_memory_mib" {
-  description = "The relay function's memory. Lambda allocates CPU in proportion to it. With less than 192, large events may exhaust it."
+  description = "The relay function's memory. Lambda allocates CPU in proportion to memory. Less than 192 MiB may not be enough for large events."
   type        = number
   default     = 256
   nullable    = false
@@ -116,7 +116,7 @@ variable "relay_memory_mib" {
 }
 
 variable "retention_days" {
-  description = "How long events are kept, and can be replayed, after delivery to all destinations."
+  description = "How long to keep events after delivery to all destinations. You can replay events during this period."
   type        = number
   default     = 7
   nullable    = false
@@ -128,7 +128,7 @@ variable "retention_days" {
 }
 
 variable "failed_retention_days" {
-  description = "How long a failed event waits for an operator before it is discarded, and its ordering key continues without it. Default: no limit."
+  description = "How long to keep a failed event for an operator to resolve. After this period, the event is discarded and its ordering key is unblocked. Default: no limit."
   type        = number
   default     = null
 
@@ -139,7 +139,7 @@ variable "failed_retention_days" {
 }
 
 variable "password_rotation_days" {
-  description = "How often the database users' passwords are rotated. With 0, only on demand."
+  description = "How often to rotate the database users' passwords. Specify 0 to rotate only on demand."
   type        = number
   default     = 30
   nullable    = false
@@ -174,7 +174,7 @@ variable "log_retention_days" {
 }
 
 variable "tracing" {
-  description = "Whether X-Ray traces the functions."
+  description = "Whether to enable X-Ray tracing for the functions."
   type        = string
   default     = "off"
   nullable    = false
@@ -186,7 +186,7 @@ variable "tracing" {
 }
 
 variable "open_telemetry" {
-  description = "The `OTEL_*` variables with which the relay function exports spans. Default: none."
+  description = "The `OTEL_*` environment variables that the relay function uses to export spans. Default: none."
   type        = map(string)
   default     = {}
   nullable    = false
@@ -194,12 +194,12 @@ variable "open_telemetry" {
 
   validation {
     condition     = alltrue([for key in keys(var.open_telemetry) : can(regex("^OTEL_[A-Z\\d_]+$", key))])
-    error_message = "Each name in open_telemetry must be that of an OpenTelemetry variable, such as OTEL_SERVICE_NAME."
+    error_message = "Each name in open_telemetry must be an OpenTelemetry variable name, such as OTEL_SERVICE_NAME."
   }
 }
 
 variable "relay_pass_seconds" {
-  description = "The duration of one relay pass. In `continuous` it must exceed the tick, so that passes overlap."
+  description = "The duration of each relay run. With the `continuous` profile, it must exceed the schedule interval so that runs overlap."
   type        = number
   default     = 75
   nullable    = false
@@ -211,7 +211,7 @@ variable "relay_pass_seconds" {
 }
 
 variable "relay_lease_seconds" {
-  description = "The lease timeout, after which another relay claims the events of one that crashed."
+  description = "The lease timeout. If a relay crashes, another relay claims its events after this time."
   type        = number
   default     = 15
   nullable    = false
@@ -247,7 +247,7 @@ variable "relay_claim_bytes" {
 }
 
 variable "relay_max_attempts" {
-  description = "The number of attempts after which an event fails. Outages do not count."
+  description = "The number of attempts before an event is marked as failed. Attempts during an outage don't count."
   type        = number
   default     = 10
   nullable    = false
@@ -271,7 +271,7 @@ variable "relay_retry_base_ms" {
 }
 
 variable "relay_retry_cap_ms" {
-  description = "The upper limit of the backoff."
+  description = "The maximum backoff between retries."
   type        = number
   default     = 60000
   nullable    = false
@@ -283,7 +283,7 @@ variable "relay_retry_cap_ms" {
 }
 
 variable "relay_request_timeout_ms" {
-  description = "The timeout of a request to a destination, after which it is retried. A destination can set its own."
+  description = "The timeout for requests to destinations. Requests that time out are retried. You can override this per destination."
   type        = number
   default     = 5000
   nullable    = false
@@ -295,7 +295,7 @@ variable "relay_request_timeout_ms" {
 }
 
 variable "relay_requests_in_flight" {
-  description = "The maximum number of concurrent requests from one relay to each destination. A destination can set its own."
+  description = "The maximum number of concurrent requests from one relay to each destination. You can override this per destination."
   type        = number
   default     = 8
   nullable    = false
@@ -307,7 +307,7 @@ variable "relay_requests_in_flight" {
 }
 
 variable "relay_max_helpers" {
-  description = "The maximum number of helpers that all Lambda relays together run during a backlog. 0 turns them off. Default: 4, or what the schedules leave of reserved_concurrency."
+  description = "The maximum number of helper relays to run during a backlog, across all Lambda relays. Specify 0 to disable them. Default: 4, or fewer if reserved_concurrency doesn't leave room for them."
   type        = number
   default     = null
 
@@ -318,7 +318,7 @@ variable "relay_max_helpers" {
 }
 
 variable "alarm_backlog_age_seconds" {
-  description = "An alarm fires when the oldest due event has waited longer than this, for about three ticks. Default: 60; in `drain` twice the tick."
+  description = "An alarm fires when the oldest due event exceeds this age for about three schedule intervals. Default: 60; twice the schedule interval with `drain`."
   type        = number
   default     = null
 
@@ -329,7 +329,7 @@ variable "alarm_backlog_age_seconds" {
 }
 
 variable "alarm_relay_errors" {
-  description = "An alarm fires when more relay invocations than this fail within a tick, in 3 of 5 ticks."
+  description = "The number of failed relay invocations to tolerate per schedule interval. An alarm fires if it's exceeded in 3 out of 5 intervals."
   type        = number
   default     = 0
   nullable    = false
@@ -363,7 +363,7 @@ variable "alarm_runbook_url" {
 }
 
 variable "permissions_boundary_arn" {
-  description = "The permissions boundary of every role. Default: none."
+  description = "The permissions boundary to apply to all roles. Default: none."
   type        = string
   default     = null
 

@@ -1,13 +1,13 @@
 # Settings shared with the configuration file are in generated-variables.tf.
 
 variable "database" {
-  description = "The name of the database in which your service writes events."
+  description = "The name of the database your service writes events to."
   type        = string
   nullable    = false
 }
 
 variable "master_secret_arn" {
-  description = "The secret of the master user, or of a user with the same permissions. Only the migrate function reads it."
+  description = "The secret for the master user or a user with the same permissions. Only the migrate function reads it."
   type        = string
   nullable    = false
 
@@ -18,7 +18,7 @@ variable "master_secret_arn" {
 }
 
 variable "master_secret_key_arn" {
-  description = "The customer managed KMS key of that secret. Default: the AWS managed key."
+  description = "The customer managed KMS key that encrypts the master user's secret. Default: the AWS managed key."
   type        = string
   default     = null
 
@@ -29,7 +29,7 @@ variable "master_secret_key_arn" {
 }
 
 variable "cluster_arn" {
-  description = "An Aurora cluster with its Data API on. It is required unless connection is \"direct\"."
+  description = "An Aurora cluster with the Data API enabled. Required unless connection is \"direct\"."
   type        = string
   default     = null
 
@@ -42,7 +42,7 @@ variable "cluster_arn" {
 variable "endpoint" {
   description = <<-EOT
     The address of the database. It is required unless connection is "data-api". The engine is "postgres" or "mysql", and the host
-    is the writer's, as its certificate names it. The module opens the security groups for the functions.
+    is the writer endpoint, which must match the server's certificate. The module opens the security groups for the functions.
   EOT
   type = object({
     engine             = string
@@ -59,7 +59,7 @@ variable "endpoint" {
 
   validation {
     condition     = contains(keys(local.default_ports), try(var.endpoint.engine, "postgres"))
-    error_message = "endpoint.engine must be \"postgres\" or \"mysql\", also for Aurora. Seen: ${try(jsonencode(var.endpoint.engine), "")}."
+    error_message = "endpoint.engine must be \"postgres\" or \"mysql\", even for Aurora. Seen: ${try(jsonencode(var.endpoint.engine), "")}."
   }
 
   validation {
@@ -70,8 +70,8 @@ variable "endpoint" {
 
 variable "proxy" {
   description = <<-EOT
-    An RDS Proxy in front of that database. Add the output user_secret_arns to it. The module opens the security groups for the
-    functions. Leave out any that endpoint already opens on the same port.
+    An RDS Proxy in front of that database. Add the secrets from the user_secret_arns output to it. The module opens the security groups for the
+    functions. Omit any that endpoint already opens on the same port.
   EOT
   type = object({
     host               = string
@@ -92,8 +92,8 @@ variable "proxy" {
 
 variable "network" {
   description = <<-EOT
-    The VPC and the private subnets in which the functions run. Default: none. The functions get a new security group that allows
-    all outbound traffic. With security_group_ids they also get those, and the new group reaches only the database and the brokers.
+    The VPC and private subnets to run the functions in. Default: none. The functions get a new security group that allows
+    all outbound traffic. If you set security_group_ids, those groups are also attached, and the new group reaches only the database and the brokers.
   EOT
   type = object({
     vpc_id             = string
@@ -104,12 +104,12 @@ variable "network" {
 
   validation {
     condition     = try(length(var.network.subnet_ids) >= 1 && length(var.network.subnet_ids) <= 16, var.network == null)
-    error_message = "network.subnet_ids must name 1 to 16 subnets."
+    error_message = "network.subnet_ids must contain 1 to 16 subnets."
   }
 
   validation {
     condition     = try(length(var.network.security_group_ids), 0) <= 4
-    error_message = "network.security_group_ids must name at most 4 groups, because Lambda allows 5 and the module adds one."
+    error_message = "network.security_group_ids must contain at most 4 groups because Lambda allows 5 and the module adds one."
   }
 }
 
@@ -123,7 +123,7 @@ variable "destinations" {
 
   validation {
     condition     = try(length(keys(var.destinations)), 0) > 0
-    error_message = "destinations must be an object that names at least one destination."
+    error_message = "destinations must be an object with at least one destination."
   }
 
   validation {
@@ -147,7 +147,7 @@ variable "routes" {
 
   validation {
     condition     = var.routes != null || try(length(keys(var.destinations)), 0) <= 1
-    error_message = "routes is missing. With several destinations, an event that names none itself would wait for a route. Add one, or [] if each event names its destination."
+    error_message = "routes is missing. With multiple destinations, events that do not specify one need a route. Add one, or use [] if every event specifies its destination."
   }
 
   validation {
@@ -164,12 +164,12 @@ variable "alarm_topic_arns" {
 
   validation {
     condition     = length(var.alarm_topic_arns) == 0 || var.alarm_email == null
-    error_message = "alarm_email is set, but alarms go to topics of yours. Remove alarm_email, and subscribe the address to one of them."
+    error_message = "alarm_email is set, but so is alarm_topic_arns. Remove alarm_email and subscribe the address to one of those topics."
   }
 }
 
 variable "settings_secrets" {
-  description = "The number of secrets for each function whose destinations and routes exceed Lambda's 4 kB of environment. An error says when to raise it."
+  description = "The number of secrets per function for storing destinations and routes that exceed Lambda's 4 kB environment limit. An error tells you when to increase it."
   type        = number
   default     = 0
   nullable    = false
@@ -181,14 +181,14 @@ variable "settings_secrets" {
 }
 
 variable "environment_variables" {
-  description = "Further environment variables of every function, such as HTTPS_PROXY. They are stored in the state."
+  description = "Additional environment variables for all functions, such as HTTPS_PROXY. They are stored in the state."
   type        = map(string)
   default     = {}
   nullable    = false
 }
 
 variable "name" {
-  description = "The beginning of every resource's name. Changing it replaces them. Default: outbox-<installation>."
+  description = "The prefix for all resource names. Changing it replaces the resources. Default: outbox-<installation>."
   type        = string
   default     = null
 
@@ -199,7 +199,7 @@ variable "name" {
 }
 
 variable "tags" {
-  description = "Tags of every resource."
+  description = "Tags to apply to all resources."
   type        = map(string)
   default     = {}
   nullable    = false

@@ -55,9 +55,9 @@ export async function refuseAbandonedOutbox(
 ): Promise<void> {
   if (movedInstallation === undefined || claim.takeOverFrom === movedInstallation || (await hasOutbox(context))) return
   throw new SchemaError(
-    `this deployment changes the cluster, database or schema, and there is no outbox in schema "${context.schema}" there. ` +
+    `this deployment changes the cluster, database or schema, but the new location has no outbox in schema "${context.schema}". ` +
       'Events in the previous outbox would never be delivered. Restore or copy the database first (docs/reference/restore.md). ' +
-      'To begin with an empty outbox, stop writing to the previous one, wait until outbox status shows no events there, ' +
+      'To start with an empty outbox, stop writing to the previous one, wait until outbox status shows no events there, ' +
       `and set takeOverFrom to "${movedInstallation}" for one deployment`,
   )
 }

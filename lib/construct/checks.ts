@@ -23,7 +23,7 @@ export function checkDestinationRegion(scope: Construct, name: string, destinati
   refuse(
     `destinations.${name}`,
     `is ${destination.arn}, in ${destination.region}, but the cluster and the relay are in ${region}. ` +
-      `Name one in ${region}; an EventBridge rule can forward to another region`,
+      `Use a destination in ${region}. To reach another region, forward events with an EventBridge rule`,
   )
 }
 
@@ -32,7 +32,7 @@ export function checkAlarmTopicRegion(scope: Construct, prop: string, topic: ITo
   const { region } = Stack.of(scope)
   if (topic === undefined || Token.compareStrings(topic.env.region, region) !== TokenComparison.DIFFERENT) return
   if (isLookupPending(scope)) return
-  refuse(prop, `is in ${topic.env.region}, but must be in ${region}, because an alarm can notify only a topic of its own region`)
+  refuse(prop, `is in ${topic.env.region}, but must be in ${region} because alarms can only notify topics in the same region`)
 }
 
 /** @throws ConfigurationError if there are no destinations, a route is invalid, or multiple destinations have no routes. */
@@ -42,8 +42,8 @@ export function checkRouting(destinations: readonly string[], routes: readonly R
   if (second !== undefined && routes === undefined)
     refuse(
       'routes',
-      `is missing. With several destinations (${destinations.join(', ')}) an event that names none itself would wait for a route. ` +
-        `Add one, such as { eventType: "*", to: "${first}" }, or [] if each event names its destination`,
+      `is missing. With multiple destinations (${destinations.join(', ')}), events that do not specify one need a route. ` +
+        `Add one, such as { eventType: "*", to: "${first}" }, or use [] if every event specifies its destination`,
     )
   routing(destinations, routes ?? [])
 }
@@ -53,13 +53,13 @@ export function refuseSecretEnv(name: string, destination: object): void {
   if (!('secretEnv' in destination) || destination.secretEnv === undefined) return
   refuse(
     `destinations.${name}.secretEnv`,
-    "cannot be deployed, because a function's environment appears in the template. " +
-      'Store the credentials in Secrets Manager, and set secretArn instead',
+    'cannot be deployed because environment variables are visible in the template. ' +
+      'Store the credentials in Secrets Manager and set secretArn instead',
   )
 }
 
 /** Rejects a setting that the `on-demand` profile doesn't support. */
 export function refuseOnDemand(profile: Profile | undefined, setting: string, reason: string): void {
   if (profile === 'on-demand')
-    refuse(setting, `cannot be used in profile "on-demand": ${reason}. Remove it, or set profile to "drain"`)
+    refuse(setting, `is not supported with the "on-demand" profile: ${reason}. Remove it, or set profile to "drain"`)
 }

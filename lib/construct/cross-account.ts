@@ -29,8 +29,8 @@ export function admitRelay(
   if (resource === undefined || !isCrossAccount(resource.env.account, account)) return
   const actions = statements[0]?.actions ?? []
   const where = `destinations.${name} is in account ${resource.env.account}`
-  const advice = `${where}. Its own policy must allow the relay's role ${actions.join(' and ')}`
-  const keyAdvice = `${where}. It needs a customer managed key whose policy allows the relay's role ${senderKeyActions.join(' and ')}`
+  const advice = `${where}. Its resource policy must grant the relay's role ${actions.join(' and ')}`
+  const keyAdvice = `${where}. It needs a customer managed key with a policy that grants the relay's role ${senderKeyActions.join(' and ')}`
   if (!Resource.isOwnedResource(resource)) {
     Annotations.of(scope).addInfo(advice)
     if (key !== undefined) Annotations.of(scope).addInfo(keyAdvice)
@@ -38,11 +38,7 @@ export function admitRelay(
   }
 
   if (isCustomized(relay.role))
-    warn(
-      scope,
-      'precreatedRoleTag',
-      `${where}, and admits the relay's role only with the tag ${RELAY_TAG} = ${relay.installation}`,
-    )
+    warn(scope, 'precreatedRoleTag', `${where}, so the relay's role must have the tag ${RELAY_TAG} = ${relay.installation}`)
   Tags.of(relay.role).add(RELAY_TAG, relay.installation)
   const forRelay = {
     principals: [new AccountPrincipal(account)],

@@ -33,13 +33,13 @@ export function checkDataApiSupport(scope: Construct, cluster: IDatabaseCluster,
   if (writer !== undefined && isBurstable(writer))
     refuse(
       'cluster',
-      `is ${cluster.node.path}, whose writer is a ${writer.dbInstanceClass}. T instance classes have no Data API. ${cure}`,
+      `is ${cluster.node.path}, whose writer is a ${writer.dbInstanceClass}. T instance classes do not support the Data API. ${cure}`,
     )
   for (const reader of readers.filter(isBurstable))
     warn(
       scope,
       'readerWithoutDataApi',
-      `${reader.node.path} is a ${reader.dbInstanceClass}, which has no Data API. Delivery stops if a failover promotes it. ${cure}`,
+      `${reader.node.path} is a ${reader.dbInstanceClass}, which does not support the Data API. Delivery stops if a failover promotes it. ${cure}`,
     )
 }
 
@@ -55,5 +55,5 @@ function versionProblem({ engine, node }: IDatabaseCluster, otherwise: string): 
     return undefined
   const first = supported.find((one) => Number.parseInt(one) === Number.parseInt(version)) ?? supported[0]
   if (version.localeCompare(first, 'en', { numeric: true }) >= 0) return undefined
-  return `is ${node.path}, whose engine version ${version} has no Data API. Use ${first} or later, or ${otherwise}`
+  return `is ${node.path}, whose engine version ${version} does not support the Data API. Use ${first} or later, or ${otherwise}`
 }

@@ -37,7 +37,7 @@ export function expectRingingWriter(outbox: IConstruct): void {
     warn(
       outbox,
       'nothingRings',
-      'profile is "on-demand", but no service of this app invokes the relay, so events may wait for its next scheduled run, by ' +
+      'profile is "on-demand", but no service in this app invokes the relay, so events may wait for its next scheduled run, by ' +
         'default until midnight UTC. Call grantWrite for each function that writes events. Services outside this app must invoke ' +
         'the relay after each commit. See docs/guide/on-demand.md',
     )
@@ -66,8 +66,8 @@ export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecre
     warn(
       construct,
       'writerInOtherAccount',
-      `${principal.node.path} is in account ${serviceStack.account}, from which it can call neither the Data API nor the relay. ` +
-        `Pass grantWrite a role of account ${Stack.of(construct).account}, and let the service assume it`,
+      `${principal.node.path} is in account ${serviceStack.account}, so it cannot call the Data API or invoke the relay. ` +
+        `Pass grantWrite a role in account ${Stack.of(construct).account} and have the service assume it`,
     )
     return invokeByArn({ ...outbox, needsRing: false }, grantee).combine(database)
   }
@@ -100,9 +100,9 @@ function ringAfterCommit(outbox: WrittenOutbox, grantee: IGrantable): void {
   const { relay, needsRing } = outbox
   if (!needsRing) return
   if (!('addEnvironment' in grantee)) {
-    warnOfMissedRings(outbox, grantee, 'is not a function of this app')
+    warnOfMissedRings(outbox, grantee, 'is not a function defined in this app')
   } else if ((rungRelays.get(grantee) ?? relay) !== relay) {
-    warnOfMissedRings(outbox, grantee, 'already invokes the relay of another outbox')
+    warnOfMissedRings(outbox, grantee, "already invokes another outbox's relay")
   } else {
     rungRelays.set(grantee, relay)
     const service = grantee as LambdaFunction
@@ -117,7 +117,7 @@ function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGr
     construct,
     'writerMustRing',
     `${Construct.isConstruct(grantee) ? grantee.node.path : 'The grantee'} ${reason}, so grantWrite cannot make it invoke this relay ` +
-      'after a commit. In profile "on-demand" its events wait for the next scheduled run, unless its own code invokes the relay. ' +
+      'after a commit. With the "on-demand" profile, its events wait for the next scheduled run unless your code invokes the relay. ' +
       'See docs/guide/on-demand.md',
   )
 }

@@ -28,8 +28,8 @@ export function installationNameOf({ node }: Construct): string {
 export function checkInstallationName(scope: Construct, installation: string, engine: OutboxPlace['engine']): void {
   const { postgres, mysql } = maxInstallationCharacters
   const problem =
-    `is "${installation}", ${installation.length} characters, and database users are named after it. ` +
-    `Use at most ${postgres} characters on PostgreSQL, and ${mysql} on MySQL`
+    `is "${installation}", ${installation.length} characters, which is too long for the database usernames derived from it. ` +
+    `Use at most ${postgres} characters on PostgreSQL or ${mysql} on MySQL`
   if (installation.length > (engine === 'mysql' ? mysql : postgres)) refuse('installation', problem)
   if (engine === undefined && installation.length > mysql) warn(scope, 'installationTooLongForMysql', `installation ${problem}`)
 }
@@ -57,9 +57,9 @@ export function warnOfSharedName(scope: Construct, installation: string, given: 
   warn(
     scope,
     'installationSharedByStages',
-    `installation is "${installation}" whatever the stack's name is ("${stackName}"). Two stages with one installation share ` +
-      'their metrics and alarms in an account and region, and cannot share a cluster. Give each new stage an installation of its ' +
-      `own, and set source if its consumers expect the same one as in other stages. Keep the name of a stage that is deployed already`,
+    `installation is "${installation}" regardless of the stack name ("${stackName}"). Stages with the same installation share ` +
+      'metrics and alarms within an account and region, and cannot share a cluster. Use a different installation for each new ' +
+      `stage, and set source if consumers expect the same source in all stages. Do not change installation for a deployed stage`,
   )
 }
 

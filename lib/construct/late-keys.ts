@@ -17,7 +17,9 @@ export function checkDestinationKey(scope: Construct, name: string, destination:
     const key = finalKeyOf(isV2Bus ? resourceBehind(destination.arn) : destination.resource, destination.key)
     if (key === undefined || mayUse(relay.role, key)) return
     const cure = isV2Bus ? 'Pass it to OutboxDestination.eventBusV2(bus, { key })' : grantAdvice(key, [relay])
-    Annotations.of(scope).addInfo(`destinations.${name} ${LATE}. Its events wait unless the relay may use that key. ${cure}`)
+    Annotations.of(scope).addInfo(
+      `destinations.${name} ${LATE}. Its events wait unless the relay has access to that key. ${cure}`,
+    )
   })
 }
 
@@ -28,7 +30,7 @@ export function checkFailedInvocationsKey(queue: IQueue, senders: readonly Relay
     const lacking = senders.filter(({ role }) => !mayUse(role, key))
     if (lacking.length === 0) return
     Annotations.of(queue).addInfo(
-      `This queue ${LATE}. A function's failed invocations are not recorded unless it may use that key. ${grantAdvice(key, lacking)}`,
+      `This queue ${LATE}. A function's failed invocations are not recorded unless it has access to that key. ${grantAdvice(key, lacking)}`,
     )
   })
 }

@@ -49,7 +49,7 @@ export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: 
   if (takeOverFrom !== undefined)
     refuse(
       'takeOverFrom',
-      `is "${takeOverFrom}", but the schema is managed elsewhere. Remove it, keep source as consumers know it, and run ` +
+      `is "${takeOverFrom}", but the schema is managed elsewhere. Remove it, keep the source that consumers expect, and run ` +
         inSchema(
           `npx --no-install aurora-outbox-relay migrate --installation ${installation} --take-over-from ${takeOverFrom}`,
           schema,
@@ -58,7 +58,7 @@ export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: 
   if (passwordRotation !== undefined && passwordRotation.toDays() > 0)
     refuse(
       'passwordRotation',
-      `is ${passwordRotation.toDays()} days, but passwords are rotated by the migrate function, which a schema ` +
-        'that is managed elsewhere leaves out. Remove it, or set schemaManagement to "at-deployment"',
+      `is ${passwordRotation.toDays()} days, but rotation requires the migrate function, which is not created when ` +
+        'the schema is managed elsewhere. Remove it, or set schemaManagement to "at-deployment"',
     )
 }

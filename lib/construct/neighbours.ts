@@ -28,8 +28,8 @@ export function joinNeighbours(outbox: Neighbour): void {
   if (namesake !== undefined)
     refuse(
       'installation',
-      `is "${outbox.installation}" for ${path}, and ${namesake.construct.node.path} has that name already. ` +
-        'Metrics and database users are named after it: give one of them another, such as installation: "billing"',
+      `is "${outbox.installation}" for ${path}, but ${namesake.construct.node.path} already uses that name. ` +
+        'Metrics and database users are named after it, so choose a unique name, such as installation: "billing"',
     )
 
   for (const other of others) checkSchemaCollision(outbox, other)
@@ -43,8 +43,8 @@ function checkSchemaCollision({ construct, place }: Neighbour, other: Neighbour)
   const isSameServer = server !== undefined && other.place.server?.host === server.host && other.place.server.port === server.port
   if (!(isSameCluster || isSameServer) || other.place.schema !== schema) return
   const problem = (where: string): string =>
-    `is "${schema}" for ${construct.node.path}, where ${other.construct.node.path} keeps its events, ${where}. ` +
-    `Give it one of its own, such as schema: "${installationNameOf(construct)}"`
+    `is "${schema}" for ${construct.node.path}, which conflicts with ${other.construct.node.path} ${where}. ` +
+    `Use a separate schema, such as schema: "${installationNameOf(construct)}"`
   if (other.place.database === database) refuse('schema', problem(`in the same database ("${database}")`))
   const engine = place.engine ?? other.place.engine
   if (engine === 'mysql') refuse('schema', problem('because on MySQL a schema is shared by the whole cluster'))

@@ -43,7 +43,7 @@ export class OutboxNetwork extends Construct {
     if (!isPendingLookup && (hasPublic || subnets.length === 0))
       refuse(
         'vpcSubnets',
-        `selects ${hasPublic ? 'public subnets, in which a function cannot reach the internet' : 'no subnet'}. Select private subnets`,
+        `selects ${hasPublic ? 'public subnets, where Lambda functions cannot reach the internet' : 'no subnet'}. Select private subnets`,
       )
     this.subnets = subnets
     this.isPendingLookup = isPendingLookup
@@ -117,9 +117,9 @@ export function createNetwork(scope: Construct, props: OutboxRelayBaseProps, { s
     return network
   }
   for (const name of ['vpcSubnets', 'securityGroups', 'proxy'] as const)
-    if (props[name] !== undefined) refuse('vpc', `is missing, but ${name} is set. Name the VPC in which the functions run`)
+    if (props[name] !== undefined) refuse('vpc', `is missing, but ${name} is set. Specify the VPC to run the functions in`)
   if (server?.connections?.securityGroups[0] !== undefined)
-    refuse('vpc', 'is missing, but the database has a security group. Name a VPC from which the functions can reach it')
+    refuse('vpc', 'is missing, but the database has a security group. Specify a VPC with access to the database')
   if (server !== undefined)
     warn(
       scope,
@@ -133,7 +133,7 @@ export function createNetwork(scope: Construct, props: OutboxRelayBaseProps, { s
 export function openDestination(network: OutboxNetwork | undefined, name: string, { network: broker }: OutboxDestination): void {
   if (broker === undefined) return
   const problem = `but destinations.${name} has a security group, so the relay must run in a VPC`
-  if (network === undefined) refuse('vpc', `is missing, ${problem}. Name one`)
+  if (network === undefined) refuse('vpc', `is missing, ${problem}. Specify a VPC`)
   if (!network.contains('relay')) refuse('connection', `is "direct-migration", ${problem}. Set it to "direct"`)
   for (const port of broker.ports) network.allowTo(broker.connections, port)
 }

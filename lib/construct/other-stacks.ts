@@ -29,6 +29,6 @@ export function checkStages(setting: string, user: IConstruct, resources: readon
     refuse(
       setting,
       `${user.node.path} needs ${foreign.node.path}, which is in another stage. ` +
-        'Put both into one stage, or import the resource by its ARN',
+        'Move both to the same stage, or import the resource by its ARN',
     )
 }

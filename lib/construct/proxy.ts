@@ -22,12 +22,12 @@ export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: r
       'proxy',
       "has defaultAuthScheme IAM_AUTH, but the functions' database users have passwords. Remove proxy, or use one with secrets",
     )
-  const advice = 'Until then events wait. See docs/reference/vpc.md'
+  const advice = 'Events are not delivered until you do. See docs/reference/vpc.md'
   if (resource === undefined || Stack.of(resource) !== Stack.of(scope)) {
     warn(
       scope,
       'proxyNeedsSecrets',
-      `The proxy is not part of this stack. After the first deployment, add the secrets of the functions' users to it. ${advice}`,
+      `The proxy is not part of this stack. After the first deployment, add the functions' database secrets to the proxy. ${advice}`,
     )
     return
   }
@@ -38,7 +38,7 @@ export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: r
   for (const statement of statements) role?.addToPrincipalPolicy(statement)
   // An immutable imported role silently ignores new statements.
   if (role === undefined || !(Role.isRole(role) || role.node.children.some((child) => child instanceof Policy)))
-    warn(scope, 'proxyNeedsSecrets', `Let the proxy's role read the secrets of the functions' users. ${advice}`)
+    warn(scope, 'proxyNeedsSecrets', `Allow the proxy's role to read the functions' database secrets. ${advice}`)
 }
 
 /** Returns whether the proxy requires IAM authentication. */

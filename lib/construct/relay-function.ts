@@ -167,13 +167,13 @@ export class RelayFunction extends Construct {
       warn(
         this,
         'injectedRole',
-        "A property injector has replaced this function's role with one that lacks its permissions. Use Role.customizeRoles instead",
+        "A property injector has replaced this function's role with one that is missing the required permissions. Use Role.customizeRoles instead",
       )
     if (this.function.isBoundToVpc && !hasNetwork)
       warn(
         this,
         'injectedVpc',
-        'A property injector has put this function into a VPC, which its role does not allow. Set the prop vpc of OutboxRelay',
+        'A property injector attached this function to a VPC, but its role has no VPC permissions. Set the vpc prop on OutboxRelay',
       )
   }
 }

@@ -50,7 +50,7 @@ export class OutboxDashboard {
     this.#props = props
     this.#alarms = [...props.alarms]
     const { installation, tick, functions, runbookUrl } = props
-    const where = runbookUrl === undefined ? `${runbook} of aurora-outbox-relay` : `[the runbook](${runbookUrl})`
+    const where = runbookUrl === undefined ? `${runbook} in the aurora-outbox-relay package` : `[the runbook](${runbookUrl})`
     const outbox = (name: MetricName, label: string, statistic: string) =>
       outboxMetric(name, installation, { label, statistic, period: tick })
     const lambda = (title: string, name: string, statistic: string) =>
@@ -64,7 +64,7 @@ export class OutboxDashboard {
     const rows = [
       [
         new TextWidget({
-          markdown: `# Outbox ${installation}\nWhat each alarm means, and what to run first: ${where}. To inspect and repair: \`outbox console\`.`,
+          markdown: `# Outbox ${installation}\nTo troubleshoot an alarm, see ${where}. To inspect and repair the outbox, run \`outbox console\`.`,
           width: THIRD,
           height: 4,
         }),
@@ -72,11 +72,11 @@ export class OutboxDashboard {
       ],
       [
         this.#age,
-        graph('Events that wait', [
+        graph('Waiting events', [
           outbox('BacklogDepth', 'due', Stats.MAXIMUM),
           outbox('FailedEvents', 'failed', Stats.MAXIMUM),
           outbox('SuspectedEvents', 'suspected', Stats.MAXIMUM),
-          outbox('HorizonHolders', 'long transactions that slow them down', Stats.MAXIMUM),
+          outbox('HorizonHolders', 'long-running transactions', Stats.MAXIMUM),
         ]),
         this.#delivered,
       ],

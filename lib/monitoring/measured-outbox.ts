@@ -43,11 +43,14 @@ export abstract class MeasuredOutbox extends Construct {
     const all = { statistic: 'Sum', ...others }
     const { byDestination } = metricCatalogue[name]
     if (byDestination && destination === undefined)
-      throw new ConfigurationError('destination', `destination is missing: ${name} is split by destination. Name one`)
+      throw new ConfigurationError(
+        'destination',
+        `destination is missing: ${name} is a per-destination metric. Specify a destination`,
+      )
     if (!byDestination && destination !== undefined)
       throw new ConfigurationError(
         'destination',
-        `destination is "${destination}", but ${name} is not split by destination. Leave it out`,
+        `destination is "${destination}", but ${name} is not a per-destination metric. Omit destination`,
       )
     return destination === undefined
       ? outboxMetric(name, this.installation, all)
@@ -61,7 +64,7 @@ export abstract class MeasuredOutbox extends Construct {
    * @default - maximum over 5 minutes
    */
   metricBacklogAge(destination: string, options?: MetricOptions): Metric
-  /** @deprecated Name a destination. Without one, this is the maximum of all destinations. */
+  /** @deprecated Specify a destination. Without one, this is the maximum of all destinations. */
   metricBacklogAge(options?: MetricOptions): Metric
   metricBacklogAge(destination?: string | MetricOptions, options: MetricOptions = {}): Metric {
     return this.metric(

@@ -31,7 +31,7 @@ export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrA
   const key = resolveAlias(keyOrAlias)
   const sender = senderOf({ from, handler })
   if (isAwsManaged(key))
-    refuse('encryptionKey', `is ${aliasNameOf(key)}, which ${sender.service} may not use. It must be a customer managed key`)
+    refuse('encryptionKey', `is ${aliasNameOf(key)}, which ${sender.service} cannot use. It must be a customer managed key`)
   admitToKey(key, sender)
   // Import the key so that the CDK doesn't add the topic to its policy. That would create a cycle if the key is in an earlier
   // stack or also encrypts the topic.
@@ -46,13 +46,13 @@ export function checkConsumerKeys(scope: Construct, { from, handler }: Consumer,
   const check = { ...senderOf({ from, handler }), warning: 'consumerQueueKey', cure: CURE }
   afterAspects(scope, () => {
     const [key, deadLetterKey] = [finalKeyOf(queue), finalKeyOf(deadLetterQueue)]
-    if (key !== undefined) checkServiceKey(scope, queue, key, { ...check, loss: 'no event arrives' })
+    if (key !== undefined) checkServiceKey(scope, queue, key, { ...check, loss: 'events will not be delivered' })
     if (deadLetterKey !== undefined && deadLetterKey.id !== key?.id)
       checkServiceKey(scope, deadLetterQueue, deadLetterKey, { ...check, loss: 'events that cannot reach the queue are lost' })
     const lateKey = finalKeyOf(queue, queue.encryptionMasterKey)
     if (lateKey === undefined || mayUse(handler.role, lateKey)) return
     Annotations.of(scope).addInfo(
-      `${queue.node.path} got its key from an aspect or an escape hatch. Events wait unless the handler may use that key. ${CURE}`,
+      `${queue.node.path} got its key from an aspect or an escape hatch. Events wait unless the handler has access to that key. ${CURE}`,
     )
   })
 }

@@ -31,8 +31,8 @@ export function droppedMetricOf(scope: Construct, from: IEventBus | ITopic, filt
   if (part === undefined)
     return new Metric({ namespace: 'AWS/SNS', metricName: SNS_METRIC, dimensionsMap: { TopicName }, ...options })
   Annotations.of(scope).addInfo(
-    `from is a topic in ${part} ${from.env[part]}, so this consumer has no alarm on dropped events. Create one there, on the ` +
-      `topic's metric ${SNS_METRIC}`,
+    `from is a topic in ${part} ${from.env[part]}, so this consumer has no alarm on dropped events. Create one there using the ` +
+      `topic's ${SNS_METRIC} metric`,
   )
   return undefined
 }

@@ -28,7 +28,7 @@ const NARROWED: Readonly<Record<string, z.ZodType>> = {
 const ABOUT_ON_DEMAND = /[.;] [^.;]*`on-demand`(?:[^.;]|\.(?=\S))*/g
 const refusalOfOnDemand = block('validation', {
   condition: new Expression('var.profile != "on-demand"'),
-  error_message: 'The module does not have the profile "on-demand" yet. Use "drain", or deploy with the CDK.',
+  error_message: 'The module does not support the "on-demand" profile yet. Use "drain", or deploy with the CDK.',
 })
 
 /** Terraform reserves the name `source`. */
@@ -50,7 +50,7 @@ const tuningVariables = tuningNames.map((name) => {
   const { min, max } = rangeOf(setting)
   const byDefault =
     name === 'maxHelpers'
-      ? { defaultDoc: `${String(setting.default)}, or what the schedules leave of reserved_concurrency` }
+      ? { defaultDoc: `${String(setting.default)}, or fewer if reserved_concurrency doesn't leave room for them` }
       : { default: setting.default }
   return { key: `relay.${name}`, schema: z.int().min(min).max(max), doc: setting.doc, ...byDefault }
 })

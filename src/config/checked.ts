@@ -16,17 +16,17 @@ export function checked<S extends z.ZodType>(schema: S, value: unknown, name: st
   if (result.success) return result.data
   // Report unknown keys first because a typo also causes a missing property error.
   const issue = result.error.issues.find(({ code }) => code === 'unrecognized_keys') ?? result.error.issues[0]
-  if (issue === undefined) throw new ConfigurationError(name, `${name} is wrong`)
+  if (issue === undefined) throw new ConfigurationError(name, `${name} is invalid`)
   throw toError(issue, valueAt(value, issue.path), name)
 }
 
 /** Hints for properties that only some destination types support. */
 const ONLY_SOME_KINDS: ReadonlyMap<string, string> = new Map([
-  ['headers', "This kind of destination has no headers. The format cloudevents carries the event's headers in the body"],
-  ['contentType', 'Only a destination of type kafka, debezium, rabbitmq or webhook has a content type'],
-  ['tombstones', 'Only a destination of type kafka or debezium has tombstones'],
-  ['ownHeaders', "Only a destination of type kafka or debezium can leave out the relay's own headers"],
-  ['messageGroupId', 'Only a destination of type sqs or sns has message groups'],
+  ['headers', "This destination type does not support headers. The cloudevents format includes the event's headers in the body"],
+  ['contentType', 'Only a destination of type kafka, debezium, rabbitmq or webhook supports contentType'],
+  ['tombstones', 'Only a destination of type kafka or debezium supports tombstones'],
+  ['ownHeaders', "Only a destination of type kafka or debezium can omit the relay's built-in headers"],
+  ['messageGroupId', 'Only a destination of type sqs or sns supports message groups'],
   ['sourceByType', 'Only a destination of type eventbridge (a classic bus) supports sourceByType'],
   ['source', 'Set source next to destinations. To use multiple sources on a classic bus, set sourceByType on its destination'],
 ])
@@ -54,11 +54,11 @@ function namesIn(schema: unknown): readonly string[] {
 function toError(issue: z.core.$ZodIssue, seen: unknown, name: string): ConfigurationError {
   const error = (setting: string, problem: string) => new ConfigurationError(setting, shorten(setting) + problem)
   if (issue.code === 'unrecognized_keys')
-    return error(z.core.toDotPath([...issue.path, ...issue.keys.slice(0, 1)]), ` is not a property here. ${issue.message}`)
+    return error(z.core.toDotPath([...issue.path, ...issue.keys.slice(0, 1)]), ` is not a valid property. ${issue.message}`)
   const setting = issue.path.length === 0 ? name : z.core.toDotPath(issue.path)
   if (issue.code === 'invalid_key') {
     const [inner] = issue.issues
-    if (inner?.code === 'invalid_value') return error(setting, ` is not a property here. ${issue.message}`)
+    if (inner?.code === 'invalid_value') return error(setting, ` is not a valid property. ${issue.message}`)
     return error(setting, `: its name ${inner === undefined ? issue.message : whatItMustBe(inner)}`)
   }
   const mustBe = whatItMustBe(issue)

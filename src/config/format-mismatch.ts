@@ -25,8 +25,8 @@ export function findFormatMismatches(destinations: Readonly<Record<string, Shape
     const other = routed.has(name) ? undefined : known.find((one) => one.place === place && one.format !== format)
     if (other === undefined) return []
     return (
-      `"${name}" has the format ${format}, but "${other.name}" sends ${other.format} to the same target. ` +
-      'A destination for replays needs the format and headers of the one whose events it gets'
+      `"${name}" uses the ${format} format, but "${other.name}" sends ${other.format} to the same target. ` +
+      'A replay destination must use the same format and headers as the original destination'
     )
   })
 }

@@ -49,7 +49,7 @@ export function findLikelyMistakes(config: unknown): readonly LikelyMistake[] {
         'paddedPattern',
         setting,
         eventType,
-        'which begins or ends with whitespace, and matches only event types that do too. Remove the whitespace',
+        'which begins or ends with whitespace, so it only matches event types with the same whitespace. Remove the whitespace',
       )
     const first = firstUse.get(eventType)
     if (first === undefined) firstUse.set(eventType, index)
@@ -58,7 +58,7 @@ export function findLikelyMistakes(config: unknown): readonly LikelyMistake[] {
         'repeatedPattern',
         setting,
         eventType,
-        `as in routes[${first}], and only the first match is used. List all destinations in one "to"`,
+        `which duplicates routes[${first}]. Only the first match is used. List all destinations in one "to"`,
       )
   }
   return mistakes
@@ -72,6 +72,6 @@ export function findSourceChange({ installation, takeOverFrom, source }: Names):
   if (!isTakeover || typeof source === 'string') return undefined
   return (
     `takeOverFrom is ${show(takeOverFrom)} and source is not set, so messages have the source ${show(installation)}. ` +
-    `If consumers know another, such as ${show(takeOverFrom)}, set source to that, or their rules match nothing`
+    `If consumers expect a different source, such as ${show(takeOverFrom)}, set source to that value so that their rules keep matching`
   )
 }

@@ -39,7 +39,7 @@ export function toEnvironment<S extends Settings>(settings: S, values: Partial<S
 function parseOne(setting: Setting<unknown>, text: string | undefined): unknown {
   if (text === undefined || text === '') {
     if (setting.default === undefined)
-      throw new ConfigurationError(setting.env, `${setting.env} is not set. It must be: ${setting.doc}`)
+      throw new ConfigurationError(setting.env, `${setting.env} is not set. Set it to ${setting.doc}`)
     return setting.default
   }
   const result = setting.parse.safeParse(text)
@@ -50,7 +50,7 @@ function parseOne(setting: Setting<unknown>, text: string | undefined): unknown 
   })
   const seen =
     setting.unit === 'JSON' ? showPart(setting.env, text, result.error.issues[0]?.path ?? []) : showSetting(setting.env, text)
-  throw new ConfigurationError(setting.env, `${setting.env} is wrong: ${problems.join('; ')}. Seen: ${seen}`)
+  throw new ConfigurationError(setting.env, `${setting.env} is invalid: ${problems.join('; ')}. Seen: ${seen}`)
 }
 
 /** Shows only the invalid part of a JSON variable because other parts may contain a token. */

@@ -27,7 +27,7 @@ export function whatItMustBe(issue: z.core.$ZodIssue): string {
     case 'invalid_union':
     case 'not_multiple_of':
     case 'unrecognized_keys':
-      return `is wrong: ${issue.message}`
+      return `is invalid: ${issue.message}`
   }
 }
 

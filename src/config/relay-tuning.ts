@@ -33,7 +33,7 @@ export function resolveTuning(tuning: RelayTuning): ResolvedTuning {
     const result = setting.parse.safeParse(String(value))
     if (!result.success) {
       const [issue] = result.error.issues
-      const problem = issue === undefined ? 'is wrong' : whatItMustBe(issue)
+      const problem = issue === undefined ? 'is invalid' : whatItMustBe(issue)
       refuse(`relay.${name}`, `${problem}. Seen: ${show(value)} (${setting.unit})`)
     }
     return [name, result.data] as const
@@ -63,8 +63,8 @@ export function checkRelaySettings(values: Timing, nameOf = (setting: keyof Timi
   if (requestTimeoutMs >= allowedMs)
     refuse(
       nameOf('requestTimeoutMs'),
-      `is ${requestTimeoutMs}: with a lease of ${leaseSeconds} s it must be below ${allowedMs}, so that a request ends before its lease`,
+      `is ${requestTimeoutMs}, but must be below ${allowedMs} so that requests finish before the ${leaseSeconds} s lease expires`,
     )
   if (retryBaseMs > retryCapMs)
-    refuse(nameOf('retryBaseMs'), `is ${retryBaseMs}, more than ${nameOf('retryCapMs')} (${retryCapMs})`)
+    refuse(nameOf('retryBaseMs'), `is ${retryBaseMs}, but must not exceed ${nameOf('retryCapMs')} (${retryCapMs})`)
 }

@@ -19,7 +19,10 @@ export function routing(destinations: readonly string[], routes: readonly Route[
   }
   const last = routes.findIndex(({ eventType }) => eventType === '*')
   if (last >= 0 && last < routes.length - 1)
-    refuse(`routes[${last + 1}]`, `can never match, because routes[${last}] takes every event ("*"): put it last`)
+    refuse(
+      `routes[${last + 1}]`,
+      `can never match because routes[${last}] matches all events ("*"). Move the catch-all route to the end`,
+    )
   const [only, ...others] = destinations
   const isObvious = routes.length === 0 && only !== undefined && others.length === 0
   return { destinations, routes: isObvious ? [{ eventType: '*', to: only }] : routes }
@@ -30,7 +33,7 @@ export function withoutRoutes({ destinations, routes }: Routing): string | undef
   const [first] = destinations
   if (routes.length > 0 || first === undefined) return undefined
   return (
-    `there are ${destinations.length} destinations and no routes, so an event waits unless its row names a destination. ` +
-    `Add for example "routes": [{ "eventType": "*", "to": "${first}" }]`
+    `there are ${destinations.length} destinations and no routes, so events that do not specify a destination wait in the outbox. ` +
+    `For example, add "routes": [{ "eventType": "*", "to": "${first}" }]`
   )
 }

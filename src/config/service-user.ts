@@ -19,10 +19,13 @@ export const DEFAULT_TIMEOUT_SECONDS = 30
 export const serviceUserOptions = z.strictObject({
   role: z
     .string()
-    .regex(/^[a-z][a-z\d_]{0,31}$/, 'must be 1 to 32 small letters, digits or _, begin with a letter, and be known at synthesis')
+    .regex(
+      /^[a-z][a-z\d_]{0,31}$/,
+      'must be 1 to 32 lowercase letters, digits or _, begin with a letter, and be known at synthesis',
+    )
     .refine(
       (role) => !/^(pg_|rds|aws_|outbox_|(public|none)$)/.test(role),
-      "must be a role of the service's own, and none of the database or the outbox. Grant such a role to yours",
+      'must not be a built-in database or outbox role. Choose a role name for your service and grant the built-in role to it',
     ),
   inbox: z.literal([true, false, 'on', 'off'], 'must be true or false').optional(),
 })

@@ -26,14 +26,14 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     emittedBy: 'monitor',
     byDestination: true,
     whenIdle: true,
-    meaning: 'How long the oldest event has been due; 0 when none is. Failed and acknowledged events do not count',
+    meaning: 'How long the oldest event has been due, or 0 if no events are due. Excludes failed and acknowledged events',
   },
   UnroutedAge: {
     unit: 'Seconds',
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: true,
-    meaning: 'How long the oldest event without a route, or with a destination that is not configured, has been due',
+    meaning: 'How long the oldest unrouted event has been due. Includes events for destinations that are not configured',
   },
   FailedEvents: {
     unit: 'Count',
@@ -41,7 +41,7 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     byDestination: false,
     whenIdle: true,
     meaning:
-      'Failed events that need an operator. Beyond 2,000,000 queued events, it is a lower bound, and 0 only if there is none',
+      'Failed events that require operator action. With more than 2,000,000 queued events, this is a lower bound, but 0 always means that there are no failed events',
   },
   SuspectedEvents: {
     unit: 'Count',
@@ -55,7 +55,8 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: true,
-    meaning: 'Events that were found in no queue and without a receipt. Each measurement examines a part, so there may be more',
+    meaning:
+      'Events that are not in any queue and have no receipt. Each measurement checks only part of the outbox, so there may be more',
   },
   RefusedRows: {
     unit: 'Count',
@@ -63,7 +64,7 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     byDestination: false,
     whenIdle: false,
     meaning:
-      'Rows of adopted tables that were refused or wait behind a stopped move, up to 10,000 of each, plus one for each broken adoption',
+      'Rows in adopted tables that were refused or are waiting for a stalled backfill (up to 10,000 of each), plus one for each broken adoption',
   },
   CleanupBehind: {
     unit: 'Count',
@@ -78,14 +79,14 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     byDestination: false,
     whenIdle: false,
     meaning:
-      'Events that are due. Failed and acknowledged ones do not count. Beyond 2,000,000 queued events, it is a lower bound',
+      'Due events, excluding failed and acknowledged events. With more than 2,000,000 queued events, this is a lower bound',
   },
   HorizonHolders: {
     unit: 'Count',
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: false,
-    meaning: 'Long transactions, replication slots and standbys that keep dead rows in the queue',
+    meaning: 'Long-running transactions, replication slots and standbys that keep dead rows in the queue',
   },
   DeliveryLatency: {
     unit: 'Milliseconds',
@@ -115,21 +116,23 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     emittedBy: 'relay',
     byDestination: false,
     whenIdle: false,
-    meaning: 'Destinations that do not exist, or belong to another account',
+    meaning: 'Destinations that do not exist or belong to another account',
   },
   WakeUpsFailed: {
     unit: 'Count',
     emittedBy: 'relay',
     byDestination: false,
     whenIdle: false,
-    meaning: 'Only in `on-demand`: 1 if the relay or the monitor could not book a wake-up. Any other run of the monitor emits 0',
+    meaning:
+      '1 if the relay or monitor could not schedule a wake-up. All other monitor runs emit 0. Only emitted with the `on-demand` profile',
   },
   DebeziumLogDown: {
     unit: 'Count',
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: false,
-    meaning: "Only with Debezium, and then also when idle: 1 if a setting keeps records out of the database's log, otherwise 0",
+    meaning:
+      '1 if a setting is keeping records out of the database log, otherwise 0. Emitted only with Debezium, including when idle',
   },
   ReplicationSlotDown: {
     unit: 'Count',
@@ -137,14 +140,15 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     byDestination: false,
     whenIdle: false,
     meaning:
-      'Only with Debezium on PostgreSQL, and then also when idle: 1 if its slot is missing, lost or not read, or its publication lacks the feed table, otherwise 0',
+      '1 if the replication slot is missing, lost or inactive, or the publication does not include the feed table, otherwise 0. Emitted only with Debezium on PostgreSQL, including when idle',
   },
   ReplicationSlotLag: {
     unit: 'Bytes',
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: false,
-    meaning: 'Only with Debezium on PostgreSQL, and then also when idle: the WAL that the connector has not confirmed',
+    meaning:
+      'The amount of WAL that the connector has not confirmed. Emitted only with Debezium on PostgreSQL, including when idle',
   },
   CanaryAge: {
     unit: 'Seconds',

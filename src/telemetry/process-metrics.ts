@@ -14,7 +14,7 @@ export const processMetricCatalogue = {
     help: 'Time from when an event was due until it was delivered',
   },
   process_resident_memory_bytes: { type: 'gauge', label: '', help: 'Resident memory of the process' },
-  process_start_time_seconds: { type: 'gauge', label: '', help: 'Start of the process, in seconds since 1970' },
+  process_start_time_seconds: { type: 'gauge', label: '', help: 'Process start time, in seconds since the Unix epoch' },
 } as const
 
 type ProcessMetric = keyof typeof processMetricCatalogue

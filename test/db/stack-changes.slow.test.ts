@@ -90,7 +90,7 @@ const changes: Readonly<Record<string, Change>> = {
   'the cluster is replaced by a restored one': { to: { cluster: 'restored' } },
   'the cluster is replaced by an empty one': {
     to: { cluster: 'empty' },
-    refused: { reason: /there is no outbox .* Restore or copy the database first/, advised: { cluster: 'restored' } },
+    refused: { reason: /the new location has no outbox .* Restore or copy the database first/, advised: { cluster: 'restored' } },
   },
   'a destination is renamed': { to: { destination: 'shop' } },
   'a bus is replaced': replacedBus,

@@ -155,7 +155,7 @@ describe("the console's server", () => {
     expect(await page.refused('event', { id: '4711' })).toEqual([400, 'id must be a UUID. Seen: "4711"'])
     expect(await page.refused('events', { filter: { statsu: 'failed' }, order: 'newest', limit: 1 })).toEqual([
       400,
-      'filter.statsu is not a property here. Did you mean status?',
+      'filter.statsu is not a valid property. Did you mean status?',
     ])
     expect(await page.refused('events', { filter: {}, order: 'newest', limit: 501 })).toEqual([
       400,

@@ -64,5 +64,5 @@ test('--config warns of a second name that sends another format to a queue', asy
   await writeFile(file, JSON.stringify({ destinations, routes: [{ eventType: '*', to: 'shipping' }] }))
   const { code, err } = await run('migrate', '--config', file, '--secret-arn', api.secretArn)
   expect(code).toBe(0)
-  expect(err).toContain('"second" has the format cloudevents, but "shipping" sends raw to the same target')
+  expect(err).toContain('"second" uses the cloudevents format, but "shipping" sends raw to the same target')
 })

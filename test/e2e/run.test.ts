@@ -83,7 +83,7 @@ describe('an embedded relay', () => {
     [{ graceSeconds: 0 }, 'graceSeconds must be'],
     [{ config: { destinations: rig.config.destinations } }, 'installation is missing'],
     [{ config: { ...rig.config, installation: 'other' } }, 'is served by installation "shop"'],
-    [{ config: { ...rig.config, destinations: { q: { type: 'sqs', create: {} } } } }, 'destinations.q.create needs a stack'],
+    [{ config: { ...rig.config, destinations: { q: { type: 'sqs', create: {} } } } }, 'destinations.q.create requires a stack'],
   ])('rejects invalid options at startup (%#)', async (options, message) => {
     await expect(runRelay({ config: rig.file, databaseUrl, log: () => undefined, ...options })).rejects.toThrow(message)
   })

@@ -60,7 +60,7 @@ it.each([
   const expected = {
     exp_labels: { severity: 'critical', installation: 'shop', destination: 'orders' },
     exp_annotations: {
-      summary: 'Outbox shop: an event for orders has waited for over a minute',
+      summary: 'Outbox shop: an event for orders has been waiting for over a minute',
       runbook: 'docs/reference/runbook.md#backlog-age',
       runbook_url: link,
     },

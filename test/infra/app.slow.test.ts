@@ -153,7 +153,9 @@ describe('configuration errors of the CDK app', { timeout: 300_000 }, () => {
   })
 
   it('a missing configuration exits with 1 and a one-line error', async () => {
-    expect(await app({})).toEqual(line('config is not set. Give a file: npx --no-install cdk synth -c config=FILE'))
+    expect(await app({})).toEqual(
+      line('config is not set. Specify a configuration file: npx --no-install cdk synth -c config=FILE'),
+    )
   })
 
   it('a file that does not exist exits with 1 and a one-line error', async () => {

@@ -131,9 +131,9 @@ describe('the canary of a bus in another account', () => {
     expect(canaryOf(Template.fromStack(stack))).toEqual(nothing)
     Annotations.fromStack(stack).hasWarning(
       '/outbox-relay-orders/Outbox',
-      'destinations.bus is a bus of account 444455556666, and the stack is in 111122223333: no canary watches it, ' +
-        "since a bus's rules are made in its own account. Have its owner watch for events that stop arriving, " +
-        'and set canary to "off" or acknowledge this warning [ack: aurora-outbox-relay:canaryOff]',
+      'destinations.bus is a bus in account 444455556666, but the stack is in 111122223333. The canary cannot monitor it ' +
+        "because its rule must be created in the bus's account. Ask the bus owner to monitor incoming events, " +
+        'then set canary to "off" or acknowledge this warning [ack: aurora-outbox-relay:canaryOff]',
     )
     const quiet = exampleStack({ destinations: { bus: foreign }, routes: [], canary: 'off' })
     expect(Annotations.fromStack(quiet).findWarning('*', Match.stringLikeRegexp('canary'))).toEqual([])
@@ -145,7 +145,7 @@ describe('the canary of a bus in another account', () => {
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { destinations: { bus } }))
     expect(canaryOf(Template.fromStack(stack))).toEqual(nothing)
     expect(JSON.stringify(Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('canary')))).toContain(
-      "destinations.bus is a bus of an account that may not be this stack's (set the stack's env): no canary watches it",
+      "destinations.bus is a bus that may be in a different account (set the stack's env). The canary cannot monitor it",
     )
   })
 })
@@ -167,7 +167,7 @@ describe('the interval of the canary', () => {
     expect(refusal({ canaryInterval: Duration.seconds(90) })).toBe(`canaryInterval is 1.5 minutes, ${allowed}`)
     expect(refusal({ canaryInterval: Duration.hours(2) })).toBe(`canaryInterval is 120 minutes, ${allowed}`)
     expect(refusal({ profile: 'drain', canaryInterval: Duration.minutes(5) })).toBe(
-      'canaryInterval is 5 minutes, but in profile "drain" the canary shares the tick of 10 minutes, so that the cluster can pause. Leave it out',
+      'canaryInterval is 5 minutes, but with the "drain" profile, the canary runs with the relay every 10 minutes so that the cluster can pause. Remove it',
     )
     expect(refusal({ canaryInterval: Duration.minutes(60) })).toBe('accepted')
     expect(refusal({ canaryInterval: Duration.minutes(60), canary: undefined })).toBe(

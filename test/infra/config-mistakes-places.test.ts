@@ -30,22 +30,22 @@ const mistakes: readonly Mistake[] = [
   [
     'a cluster without its secret',
     { cluster: { ...cluster, secretArn: undefined } },
-    'cluster.secretArn is missing. An existing cluster needs it: the ARN of the secret with its credentials',
+    'cluster.secretArn is missing. For an existing cluster, specify the ARN of the secret that contains its credentials',
   ],
   [
     'a secret for a cluster that is not there yet',
     { cluster: { create: {}, secretArn: cluster.secretArn, database: 'orders' } },
-    'cluster.secretArn applies only to an existing cluster, but cluster.create makes a new one, whose secret RDS manages. Remove it',
+    'cluster.secretArn applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove it',
   ],
   [
     'a name that RDS gives to no database',
     { cluster: { create: {}, database: 'web-shop' } },
-    'cluster.database is "web-shop", but RDS makes a database of 1 to 63 letters, digits or "_", beginning with a letter. Rename it',
+    'cluster.database is "web-shop", but RDS requires a database name of 1 to 63 letters, digits or "_", beginning with a letter. Rename it',
   ],
   [
     'a cluster that could pause, beside a relay that never lets it',
     { cluster: { create: { minCapacity: 0 }, database: 'orders' } },
-    'cluster.create.minCapacity is 0, so that the cluster can pause, but profile "continuous" polls it all the time. Set profile to "drain", or cluster.create.minCapacity to 0.5',
+    'cluster.create.minCapacity is 0 to allow the cluster to pause, but the "continuous" profile polls it constantly. Set profile to "drain", or cluster.create.minCapacity to 0.5',
   ],
   [
     'a quarter of a capacity unit',
@@ -55,7 +55,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a least above the most',
     { cluster: { create: { minCapacity: 8 }, database: 'orders' } },
-    'cluster.create.minCapacity is 8, more than cluster.create.maxCapacity (4). Set it to 4 or less',
+    'cluster.create.minCapacity is 8, which exceeds cluster.create.maxCapacity (4). Set it to 4 or less',
   ],
   [
     'a most below what Aurora takes',
@@ -65,22 +65,22 @@ const mistakes: readonly Mistake[] = [
   [
     'a PostgreSQL without the Data API',
     { cluster: { create: { engineVersion: '12.9' }, database: 'orders' } },
-    'cluster.create.engineVersion must be a version of aurora-postgresql that has the Data API and can pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Seen: "12.9"',
+    'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Seen: "12.9"',
   ],
   [
     'a minor version that is too old',
     { cluster: { create: { engineVersion: '17.2' }, database: 'orders' } },
-    'cluster.create.engineVersion must be a version of aurora-postgresql that has the Data API and can pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Seen: "17.2"',
+    'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Seen: "17.2"',
   ],
   [
     'a MySQL that cannot pause',
     { cluster: { create: { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.07.1' }, database: 'orders' } },
-    'cluster.create.engineVersion must be a version of aurora-mysql that has the Data API and can pause: 8.0.mysql_aurora.3.08.0, 8.4.mysql_aurora.8.4.7, or a later minor version. Seen: "8.0.mysql_aurora.3.07.1"',
+    'cluster.create.engineVersion must be a version of aurora-mysql that supports the Data API and auto-pause: 8.0.mysql_aurora.3.08.0, 8.4.mysql_aurora.8.4.7, or a later minor version. Seen: "8.0.mysql_aurora.3.07.1"',
   ],
   [
     'the version of another engine',
     { cluster: { create: { engine: 'aurora-mysql', engineVersion: '17.9' }, database: 'orders' } },
-    'cluster.create.engineVersion must be a version of aurora-mysql that has the Data API and can pause: 8.0.mysql_aurora.3.08.0, 8.4.mysql_aurora.8.4.7, or a later minor version. Seen: "17.9"',
+    'cluster.create.engineVersion must be a version of aurora-mysql that supports the Data API and auto-pause: 8.0.mysql_aurora.3.08.0, 8.4.mysql_aurora.8.4.7, or a later minor version. Seen: "17.9"',
   ],
   [
     'an engine that is not Aurora',
@@ -100,7 +100,7 @@ const mistakes: readonly Mistake[] = [
         database: 'orders',
       },
     },
-    'cluster.create.network.subnetIds must name at least 2 subnets. Seen: ["subnet-0123456789abcdef0"]',
+    'cluster.create.network.subnetIds must contain at least 2 subnets. Seen: ["subnet-0123456789abcdef0"]',
   ],
   [
     'a VPC without its subnets',
@@ -116,9 +116,9 @@ const mistakes: readonly Mistake[] = [
   [
     'a misspelt property inside',
     { cluster: { ...cluster, databse: 'orders' } },
-    'cluster.databse is not a property here. Did you mean database?',
+    'cluster.databse is not a valid property. Did you mean database?',
   ],
-  ['no destination', { destinations: {}, routes: [] }, 'destinations must name at least one destination. Seen: {}'],
+  ['no destination', { destinations: {}, routes: [] }, 'destinations must contain at least one destination. Seen: {}'],
   [
     'an unknown kind of destination',
     { destinations: { ...destinations, stream: { type: 'kinesis', streamArn: 'arn' } } },
@@ -152,7 +152,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a queue of another region',
     { destinations: { ...destinations, billing: { type: 'sqs', queueArn: 'arn:aws:sqs:us-east-1:111122223333:billing' } } },
-    'destinations.billing is arn:aws:sqs:us-east-1:111122223333:billing, in us-east-1, but the cluster and the relay are in eu-central-1. Name one in eu-central-1; an EventBridge rule can forward to another region',
+    'destinations.billing is arn:aws:sqs:us-east-1:111122223333:billing, in us-east-1, but the cluster and the relay are in eu-central-1. Use a destination in eu-central-1. To reach another region, forward events with an EventBridge rule',
   ],
   [
     'a destination that neither is there nor is to be made',
@@ -178,7 +178,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a queue that is half FIFO',
     { destinations: { bus: { type: 'sqs', create: { fifo: true } } }, routes: [] },
-    'destinations.bus.create.fifo is not a property here. For FIFO, set order to "fifo"',
+    'destinations.bus.create.fifo is not a valid property. For FIFO, set order to "fifo"',
   ],
   [
     'a queue that forgets a message before it is received',
@@ -188,7 +188,7 @@ const mistakes: readonly Mistake[] = [
   [
     'two new queues whose outputs would have one name',
     { destinations: { 'bus-1': { type: 'sqs', create: {} }, bus_1: { type: 'sqs', create: {} } }, routes: [] },
-    'destinations.bus_1 would have the output DestinationBus1Arn, as destinations.bus-1 has: output names allow only letters and digits. Rename one of them',
+    'destinations.bus_1 would share the stack output DestinationBus1Arn with destinations.bus-1 because output names allow only letters and digits. Rename one of them',
   ],
   [
     'more bytes than a request may have',
@@ -209,7 +209,7 @@ const mistakes: readonly Mistake[] = [
         database: 'orders',
       },
     },
-    'cluster.secretArn is in us-east-1 (arn:aws:secretsmanager:us-east-1:111122223333:secret:orders-outbox-a1B2c3), but the cluster, and with it the stack, is in eu-central-1. Name one in eu-central-1',
+    'cluster.secretArn is in us-east-1 (arn:aws:secretsmanager:us-east-1:111122223333:secret:orders-outbox-a1B2c3), but the cluster and the stack are in eu-central-1. Use a resource in eu-central-1',
   ],
   [
     'a key that does not seal a queue of the region',
@@ -223,7 +223,7 @@ const mistakes: readonly Mistake[] = [
       },
       routes: [],
     },
-    'destinations.bus.keyArn is in us-east-1 (arn:aws:kms:us-east-1:111122223333:key/orders), but the cluster, and with it the stack, is in eu-central-1. Name one in eu-central-1',
+    'destinations.bus.keyArn is in us-east-1 (arn:aws:kms:us-east-1:111122223333:key/orders), but the cluster and the stack are in eu-central-1. Use a resource in eu-central-1',
   ],
 ]
 

@@ -9,7 +9,7 @@ const mistakes: readonly Mistake[] = [
     { installation: 'my orders' },
     'installation must be 1 to 63 letters, digits, "-" or "_". Seen: "my orders"',
   ],
-  ['a property that is not there', { retention: 7 }, 'retention is not a property here. Did you mean retentionDays?'],
+  ['a property that is not there', { retention: 7 }, 'retention is not a valid property. Did you mean retentionDays?'],
   [
     'a source of AWS',
     { source: 'aws.orders' },
@@ -34,51 +34,51 @@ const mistakes: readonly Mistake[] = [
   [
     'a pass that leaves a seam before the next',
     { relay: { passSeconds: 55 } },
-    'relay.passSeconds is 55, not longer than the tick of 60 s: delivery would stop between passes. Set it to 75 or shorten the tick',
+    'relay.passSeconds is 55, but must exceed the schedule interval (60 s) or delivery would stop between runs. Set it to 75 or shorten the interval',
   ],
   [
     'a tick longer than the pass',
     { tickMinutes: 5 },
-    'relay.passSeconds is 75, not longer than the tick of 300 s: delivery would stop between passes. Set it to 315 or shorten the tick',
+    'relay.passSeconds is 75, but must exceed the schedule interval (300 s) or delivery would stop between runs. Set it to 315 or shorten the interval',
   ],
   ['a pass longer than Lambda allows', { relay: { passSeconds: 900 } }, 'relay.passSeconds must be at most 840. Seen: 900 (s)'],
   ['half a row', { relay: { claimRows: 0.5 } }, 'relay.claimRows must be an integer. Seen: 0.5 (rows)'],
   [
     'a number that is not there',
     { relay: { batchSize: 10 } },
-    'relay.batchSize is not a property here. Remove it; docs/reference/configuration.md lists the valid ones',
+    'relay.batchSize is not a valid property. Remove it; docs/reference/configuration.md lists the valid ones',
   ],
   ['a number as text', { relay: { claimRows: '100' } }, 'relay.claimRows must be a number. Seen: "100"'],
   [
     'a request that outlives its lease',
     { relay: { requestTimeoutMs: 8000 } },
-    'relay.requestTimeoutMs is 8000: with a lease of 15 s it must be below 8000, so that a request ends before its lease',
+    'relay.requestTimeoutMs is 8000, but must be below 8000 so that requests finish before the 15 s lease expires',
   ],
   [
     'a first retry after the last',
     { relay: { retryBaseMs: 5000, retryCapMs: 1000 } },
-    'relay.retryBaseMs is 5000, more than relay.retryCapMs (1000)',
+    'relay.retryBaseMs is 5000, but must not exceed relay.retryCapMs (1000)',
   ],
   [
     'a drain that never lets the cluster pause',
     { profile: 'drain', tickMinutes: 1 },
-    'tickMinutes is 1 minute, but in profile "drain" it must be one of 10, 12, 15, 20, 30, 60 minutes',
+    'tickMinutes is 1 minute, but the "drain" profile requires one of 10, 12, 15, 20, 30, 60 minutes',
   ],
   [
     'an alarm that a drain sets off when all is well',
     { profile: 'drain', alarms: { backlogAgeSeconds: 659 } },
-    'alarms.backlogAgeSeconds is 659 s, not a minute longer than the tick of 600 s: events wait for the tick, and for the cluster to resume, in profile "drain" when all is well. Set it to 660 s or more',
+    'alarms.backlogAgeSeconds is 659 s, but must exceed the schedule interval (600 s) by a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
   ],
   [
     'an address beside a topic',
     { alarms: { email: 'on-call@example.com', topicArn: 'arn:aws:sns:eu-central-1:111122223333:on-call' } },
-    'alarms.email is "on-call@example.com", but alarms go to a topic of yours. Remove alarms.email and subscribe the address to that topic',
+    'alarms.email is "on-call@example.com", but you also specified an alarm topic. Remove alarms.email and subscribe the address to that topic',
   ],
   ['more relays than there are', { relays: 9 }, 'relays must be at most 8. Seen: 9'],
   [
     'less concurrency than overlapping passes need',
     { reservedConcurrency: 1 },
-    'reservedConcurrency is 1, but the relay of up to 90 s every 60 s may need 2 at once: further invocations would be throttled, and delivery would stall. Set it to 2 or more, or leave it out',
+    'reservedConcurrency is 1, but the relay running for up to 90 s every 60 s may need 2 concurrent executions. Throttling would stall delivery. Set it to 2 or more, or omit it',
   ],
   [
     'an unknown keeper of the schema',
@@ -88,17 +88,17 @@ const mistakes: readonly Mistake[] = [
   [
     'a topic that the alarms of the region cannot reach',
     { alarms: { topicArn: 'arn:aws:sns:us-east-1:111122223333:on-call' } },
-    'alarms.topicArn is in us-east-1 (arn:aws:sns:us-east-1:111122223333:on-call), but the cluster, and with it the stack, is in eu-central-1. Name one in eu-central-1',
+    'alarms.topicArn is in us-east-1 (arn:aws:sns:us-east-1:111122223333:on-call), but the cluster and the stack are in eu-central-1. Use a resource in eu-central-1',
   ],
   [
     'passwords that nobody would rotate',
     { schemaManagement: 'managed-elsewhere', passwordRotationDays: 7 },
-    'passwordRotationDays is 7 days, but passwords are rotated by the migrate function, which a schema that is managed elsewhere leaves out. Remove it, or set schemaManagement to "at-deployment"',
+    'passwordRotationDays is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove it, or set schemaManagement to "at-deployment"',
   ],
   [
     'a take-over where nothing migrates',
     { schemaManagement: 'managed-elsewhere', takeOverFrom: 'shop' },
-    'takeOverFrom is "shop", but the schema is managed elsewhere. Remove it, keep source as consumers know it, and run npx --no-install aurora-outbox-relay migrate --installation orders --take-over-from shop',
+    'takeOverFrom is "shop", but the schema is managed elsewhere. Remove it, keep the source that consumers expect, and run npx --no-install aurora-outbox-relay migrate --installation orders --take-over-from shop',
   ],
   [
     'a role for a permissions boundary',

@@ -82,7 +82,7 @@ describe('a cluster of the same app', () => {
     outboxOn(stack, serverless(stack, { serverlessV2MinCapacity: 0 }))
     Annotations.fromStack(stack).hasWarning(
       '/shop/Outbox',
-      'profile is "continuous", but the minimum capacity of the cluster is 0, so that it can pause: polling prevents that. ' +
+      'profile is "continuous", so polling prevents the cluster from pausing even though its minimum capacity is 0. ' +
         'Set profile to "drain", or the minimum capacity to 0.5 [ack: aurora-outbox-relay:continuousKeepsClusterAwake]',
     )
   })
@@ -150,7 +150,7 @@ describe('a cluster by its ARN', () => {
     const stack = otherStack()
     const cluster = shop(stack)
     expect(() => outboxOn(stack, cluster)).toThrow(
-      'databaseName is missing. Name the database in which your service writes, such as databaseName: "orders"',
+      'databaseName is missing. Specify the database your service writes to, such as databaseName: "orders"',
     )
     const other = otherStack()
     expect(() => outboxOn(other, { ...cluster, database: 'shop' }, { databaseName: 'orders' })).toThrow(
@@ -166,12 +166,12 @@ describe('an unusable cluster', () => {
       (stack) => ({
         cluster: serverless(stack, { credentials: Credentials.fromPassword('postgres', SecretValue.unsafePlainText('hush')) }),
       }),
-      'cluster is shop/Database, whose master has no secret. Put name and password into one, and write cluster: { clusterArn, secret, database }',
+      'cluster is shop/Database, which has no master user secret. Store the username and password in a secret and specify cluster: { clusterArn, secret, database }',
     ],
     [
       'imported without its secret',
       (stack) => ({ cluster: imported(stack, { secret: undefined }), databaseName: 'shop' }),
-      'cluster is shop/Database, imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes: name and password of a user who may create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). After DatabaseCluster.fromLookup, write cluster: { clusterArn: cluster.clusterArn, secret, database }',
+      'cluster is shop/Database, imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes with credentials for a user that can create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). If you use DatabaseCluster.fromLookup, specify cluster: { clusterArn: cluster.clusterArn, secret, database }',
     ],
     [
       'imported with an ARN for a secret',
@@ -181,14 +181,14 @@ describe('an unusable cluster', () => {
     [
       'imported, with databases that nobody knows',
       (stack) => ({ cluster: imported(stack) }),
-      'databaseName is missing. The CDK does not know the databases of shop/Database: name the one in which your service writes, such as databaseName: "orders"',
+      'databaseName is missing. It cannot be inferred from shop/Database. Specify the database your service writes to, such as databaseName: "orders"',
     ],
     [
       'in another region',
       (stack) => ({
         cluster: imported(new Stack(stack, 'data', { env: { account: '111122223333', region: 'us-east-1' } })),
       }),
-      'cluster is in region us-east-1, but the stack shop is in eu-central-1, and the Data API rejects calls from there. Put the outbox into a stack with the env of the cluster',
+      'cluster is in region us-east-1, but the stack shop is in eu-central-1, and the Data API requires them to match. Create the outbox in a stack with the same env as the cluster',
     ],
     [
       'in another account, by its ARN',
@@ -199,7 +199,7 @@ describe('an unusable cluster', () => {
           database: 'shop',
         },
       }),
-      'cluster is in account 444455556666, but the stack shop is in 111122223333, and the Data API rejects calls from there. Put the outbox into a stack with the env of the cluster',
+      'cluster is in account 444455556666, but the stack shop is in 111122223333, and the Data API requires them to match. Create the outbox in a stack with the same env as the cluster',
     ],
   ]
 
@@ -231,9 +231,9 @@ const postgres = (version: string): DatabaseClusterProps['engine'] =>
 describe('the requirements of the Data API', () => {
   it.each<[string, Partial<DatabaseClusterProps>]>([
     ['whose writer is a db.t3.medium', { writer: ClusterInstance.provisioned('Writer') }],
-    ['3.04.0 has no Data API. Use 8.0.mysql_aurora.3.07.0', { engine: mysql('8.0.mysql_aurora.3.04.0') }],
-    ['13.9 has no Data API. Use 13.11', { engine: postgres('13.9') }],
-    ['12.22 has no Data API', { engine: postgres('12.22') }],
+    ['3.04.0 does not support the Data API. Use 8.0.mysql_aurora.3.07.0', { engine: mysql('8.0.mysql_aurora.3.04.0') }],
+    ['13.9 does not support the Data API. Use 13.11', { engine: postgres('13.9') }],
+    ['12.22 does not support the Data API', { engine: postgres('12.22') }],
   ])('refuse a cluster: %s', (message, changes) => {
     const stack = otherStack()
     expect(() => outboxOn(stack, serverless(stack, changes))).toThrow(message)
@@ -278,8 +278,10 @@ describe('the rules that depend on the engine', () => {
   })
 
   it('allow a longer installation name on PostgreSQL', () => {
-    expect(() => install(mysql('8.0.mysql_aurora.3.07.0'), 'o'.repeat(23))).toThrow('23 characters, and database users')
-    expect(() => install(postgres('17.4'), 'o'.repeat(54))).toThrow('Use at most 53 characters on PostgreSQL, and 22 on MySQL')
+    expect(() => install(mysql('8.0.mysql_aurora.3.07.0'), 'o'.repeat(23))).toThrow(
+      '23 characters, which is too long for the database usernames',
+    )
+    expect(() => install(postgres('17.4'), 'o'.repeat(54))).toThrow('Use at most 53 characters on PostgreSQL or 22 on MySQL')
     expect(install(postgres('17.4'), 'o'.repeat(53))).toEqual([])
     expect(install(undefined, 'o'.repeat(23))).toEqual(['installationTooLongForMysql'])
   })

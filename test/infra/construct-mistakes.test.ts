@@ -41,17 +41,17 @@ describe("the construct's props", () => {
     [
       'a pass shorter than the tick',
       { tick: Duration.minutes(2) },
-      'relay.passSeconds is 75, not longer than the tick of 120 s: delivery would stop between passes. Set it to 135 or shorten the tick',
+      'relay.passSeconds is 75, but must exceed the schedule interval (120 s) or delivery would stop between runs. Set it to 135 or shorten the interval',
     ],
     [
       'an alarm that fires before the tick',
       { profile: 'drain', alarms: { backlogAge: Duration.minutes(10) } },
-      'alarms.backlogAge is 600 s, not a minute longer than the tick of 600 s: events wait for the tick, and for the cluster to resume, in profile "drain" when all is well. Set it to 660 s or more',
+      'alarms.backlogAge is 600 s, but must exceed the schedule interval (600 s) by a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
     ],
     [
       'passwords that nobody would rotate',
       { schemaManagement: 'managed-elsewhere', passwordRotation: Duration.days(7) },
-      'passwordRotation is 7 days, but passwords are rotated by the migrate function, which a schema that is managed elsewhere leaves out. Remove it, or set schemaManagement to "at-deployment"',
+      'passwordRotation is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove it, or set schemaManagement to "at-deployment"',
     ],
     [
       'events that are gone before a writer can ask for them',
@@ -69,12 +69,12 @@ describe("the construct's props", () => {
     [
       'too little concurrency for two overlapping passes',
       { reservedConcurrency: 1 },
-      'reservedConcurrency is 1, but the relay of up to 90 s every 60 s may need 2 at once: further invocations would be throttled, and delivery would stall. Set it to 2 or more, or leave it out',
+      'reservedConcurrency is 1, but the relay running for up to 90 s every 60 s may need 2 concurrent executions. Throttling would stall delivery. Set it to 2 or more, or omit it',
     ],
     [
       'too little concurrency for the overlap of several',
       { relays: 4, reservedConcurrency: 7 },
-      'reservedConcurrency is 7, but 4 relays of up to 90 s every 60 s may need 8 at once: further invocations would be throttled, and delivery would stall. Set it to 8 or more, or leave it out',
+      'reservedConcurrency is 7, but 4 relays running for up to 90 s every 60 s may need 8 concurrent executions. Throttling would stall delivery. Set it to 8 or more, or omit it',
     ],
   ]
 
@@ -128,14 +128,14 @@ describe("the construct's props in plain JavaScript", () => {
     [
       'a property of the cluster that there is not',
       { cluster: { ...cluster, colour: 'blue' } },
-      'cluster.colour is not a property here. Remove it; the valid ones are clusterArn, secret, database',
+      'cluster.colour is not a valid property. Remove it; the valid ones are clusterArn, secret, database',
     ],
-    ['a misspelt property', { destination: {} }, 'destination is not a property here. Did you mean destinations?'],
-    ['a property that there is not', { colour: 'blue' }, `colour is not a property here. Remove it; ${allowed}`],
+    ['a misspelt property', { destination: {} }, 'destination is not a valid property. Did you mean destinations?'],
+    ['a property that there is not', { colour: 'blue' }, `colour is not a valid property. Remove it; ${allowed}`],
     [
       'a property of the alarms that there is not',
       { alarms: { colour: 'red' } },
-      'alarms.colour is not a property here. Remove it; the valid ones are backlogAge, relayErrors, topic, email, runbookUrl',
+      'alarms.colour is not a valid property. Remove it; the valid ones are backlogAge, relayErrors, topic, email, runbookUrl',
     ],
     ['a number for a duration', { tick: 5 }, 'tick must be a Duration, such as Duration.minutes(5). Seen: 5'],
     ['an unknown profile', { profile: 'fast' }, 'profile must be one of "continuous", "drain", "on-demand". Seen: "fast"'],
@@ -192,8 +192,8 @@ describe("the construct's props in plain JavaScript", () => {
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
     outbox.addDestination('orders', new Queue(stack, 'Queue'))
     expect(() => Template.fromStack(stack)).toThrow(
-      '[shop/Outbox] routes is missing. With several destinations (bus, orders) an event that names none itself would wait for a route. ' +
-        'Add one, such as { eventType: "*", to: "bus" }, or [] if each event names its destination',
+      '[shop/Outbox] routes is missing. With multiple destinations (bus, orders), events that do not specify one need a route. ' +
+        'Add one, such as { eventType: "*", to: "bus" }, or use [] if every event specifies its destination',
     )
   })
 })
@@ -207,16 +207,16 @@ describe('a warning', () => {
   it('says that events of a configuration with several destinations and no routes wait', () => {
     expect(warnings(exampleStack())).toEqual([])
     expect(warnings(exampleStack({ routes: [] }))).toContain(
-      'there are 3 destinations and no routes, so an event waits unless its row names a destination. ' +
-        'Add for example "routes": [{ "eventType": "*", "to": "bus" }] [ack: aurora-outbox-relay:noRoutes]',
+      'there are 3 destinations and no routes, so events that do not specify a destination wait in the outbox. ' +
+        'For example, add "routes": [{ "eventType": "*", "to": "bus" }] [ack: aurora-outbox-relay:noRoutes]',
     )
   })
 
   it('says that unrouted events wait, until it is acknowledged', () => {
     const routes = [{ eventType: 'Order*', to: ['bus'] }]
     const message =
-      'no route takes all other events ("*"), so an event that no route matches waits unless its row names a destination. ' +
-      'Add for example { "eventType": "*", "to": "bus" } as the last route [ack: aurora-outbox-relay:noRouteForOtherEvents]'
+      'there is no catch-all route ("*"), so events that do not match a route or specify a destination wait in the outbox. ' +
+      'For example, add { "eventType": "*", "to": "bus" } as the last route [ack: aurora-outbox-relay:noRouteForOtherEvents]'
     expect(warnings(exampleStack({ routes }))).toContain(message)
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { routes }))
@@ -238,8 +238,8 @@ describe('a warning', () => {
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { schema: 'other', routes: [route] }, 'Other'))
     outbox.addDestination('shipping', fifo)
     expect(warnings(stack)).toEqual([
-      'destinations.shipping is FIFO, which keeps order only among events with the same ordering key. Write one with each event. ' +
-        'Set onFailure on its route to silence this warning. With "block", a failed event holds back the later events of its key. ' +
+      'destinations.shipping is FIFO, which only preserves order among events with the same ordering key. Set an ordering key on each event. ' +
+        'Set onFailure on its route to silence this warning. With "block", a failed event blocks later events with the same key. ' +
         `With "skip", they are delivered without it. For example routes: [{ eventType: '*', to: 'shipping', onFailure: 'block' }] [ack: aurora-outbox-relay:fifoWithoutOrderingKey]`,
     ])
   })

@@ -166,9 +166,11 @@ describe("the construct in a user's stack", () => {
   it('rejects a metric that would never have data', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
-    expect(() => outbox.metric('Retried')).toThrow('destination is missing: Retried is split by destination. Name one')
+    expect(() => outbox.metric('Retried')).toThrow(
+      'destination is missing: Retried is a per-destination metric. Specify a destination',
+    )
     expect(() => outbox.metric('BacklogDepth', { destination: 'bus' })).toThrow(
-      'destination is "bus", but BacklogDepth is not split by destination. Leave it out',
+      'destination is "bus", but BacklogDepth is not a per-destination metric. Omit destination',
     )
   })
 

@@ -257,11 +257,11 @@ it.each<[string, (stack: Stack) => object]>([
   ['batchSize must be at most 10. Seen: 11', () => ({ batchSize: 11 })],
   ['batchSize must be at least 1. Seen: 0', () => ({ batchSize: 0 })],
   ['lagThreshold must be a Duration', () => ({ lagThreshold: 600 })],
-  ['lagThreshold is 59 seconds, but must be at least a minute', () => ({ lagThreshold: Duration.seconds(59) })],
+  ['lagThreshold is 59 seconds, but must be at least 1 minute', () => ({ lagThreshold: Duration.seconds(59) })],
   ['lagThreshold is 14 days, but must be', () => ({ lagThreshold: Duration.days(14) })],
-  ['events has 128 types, which make a pattern of 4113 characters, but EventBridge allows at most 4096', () => types(128)],
+  ['events has 128 types, resulting in a pattern of 4113 characters, but EventBridge allows at most 4096', () => types(128)],
   [
-    'events has 151 types, but the filter of a topic holds at most 150',
+    'events has 151 types, but an SNS filter policy allows at most 150',
     (stack) => ({ from: new Topic(stack, 'Topic'), ...types(151) }),
   ],
   [

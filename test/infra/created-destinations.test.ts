@@ -187,7 +187,7 @@ describe('the alarms of dead-letter queues in several stacks', () => {
     const consumer = new Stack(app, 'Consumer')
     outbox.addDeadLetterAlarm('bus', new Queue(consumer, 'Dead'))
     subscribe(consumer)
-    expect(() => app.synth()).toThrow(/for Consumer\/Dead .* Call it after the consumer's rule or subscription/)
+    expect(() => app.synth()).toThrow(/for Consumer\/Dead .* Call it after creating the consumer's rule or subscription/)
   })
 })
 

@@ -144,7 +144,7 @@ describe('a direct connection', () => {
     install('One', 'one.example.com')
     install('Two', 'two.example.com')
     expect(warningIdsOf(stack)).toEqual(['directWithoutVpc', 'directWithoutVpc'])
-    expect(() => install('Three', 'one.example.com')).toThrow('where shop/One keeps its events')
+    expect(() => install('Three', 'one.example.com')).toThrow('which conflicts with shop/One')
   })
 })
 
@@ -281,7 +281,7 @@ describe('invalid direct connections', () => {
 
   it.each<[string, (stack: Stack) => object]>([
     [
-      'only Aurora has the Data API: set connection to "direct"',
+      'only Aurora supports the Data API: set connection to "direct"',
       (stack) => ({ cluster: instanceIn(stack), connection: undefined }),
     ],
     ['whose engine is mariadb', (stack) => ({ cluster: instanceIn(stack, undefined, DatabaseInstanceEngine.MARIADB) })],

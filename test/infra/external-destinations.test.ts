@@ -102,7 +102,7 @@ describe('brokers and webhooks in the construct', () => {
   })
 
   it.each([
-    ['url must not contain a user or password', { url: `https://me:hunter2@${Fn.importValue('Host')}` }],
+    ['url must not contain a username or password', { url: `https://me:hunter2@${Fn.importValue('Host')}` }],
     ['url must be an https:// URL', { url: 'http://example.com/hunter2' }],
     ['Set allowHttp to true', { url: `http://${Fn.importValue('Host')}/hunter2` }],
     ['secret must be a CDK secret', { url, secret: 'hunter2' }],

@@ -52,7 +52,7 @@ describe('the message that nothing subscribes to the alarm topic', () => {
   ])('appears with %s %i times', (_, count, build) => {
     const stack = otherStack()
     build(stack)
-    expect(said(stack, /^info: This app subscribes nothing/)).toHaveLength(count)
+    expect(said(stack, /^info: The alarm topic has no subscriptions/)).toHaveLength(count)
   })
 })
 

@@ -134,7 +134,7 @@ describe.each([
   it('refuses a key that AWS manages as its encryptionKey', () => {
     const stack = otherStack()
     expect(() => consumerIn(stack, source, keys['that AWS manages'](stack))).toThrow(
-      `encryptionKey is alias/aws/sqs, which ${service} may not use`,
+      `encryptionKey is alias/aws/sqs, which ${service} cannot use`,
     )
   })
 

@@ -75,7 +75,7 @@ describe('each alarm', () => {
     '%s has its meaning, first command and runbook section within the 1,024 characters of a description',
     (name, { Properties }) => {
       const text = textOf(Properties.AlarmDescription)
-      expect(text).toMatch(/^Outbox orders: .+\. First command: .+\. Then docs\/reference\/runbook\.md, section ".+"$/)
+      expect(text).toMatch(/^Outbox orders: .+\. First command: .+\. Then see docs\/reference\/runbook\.md, section ".+"$/)
       expect(text).toContain(`section "${alarmCatalogue[name].section}"`)
       expect(text).not.toMatch(/<(?!reference>)/)
       expect(text.length).toBeLessThan(900)
@@ -98,7 +98,7 @@ describe('each alarm', () => {
     const template = exampleTemplate({ ...whole, alarms: { runbookUrl } })
     for (const { Properties } of Object.values(resourcesOf(template, 'AWS::CloudWatch::Alarm')))
       expect(textOf(Properties.AlarmDescription)).toMatch(
-        / Then section "[\w ]+" of https:\/\/example.com\/outbox\/runbook#[a-z-]+$/,
+        / Then see section "[\w ]+" of https:\/\/example.com\/outbox\/runbook#[a-z-]+$/,
       )
     for (const { Properties } of Object.values(resourcesOf(template, 'AWS::CloudWatch::Dashboard')))
       expect(JSON.stringify(Properties.DashboardBody)).toContain(`[the runbook](${runbookUrl})`)

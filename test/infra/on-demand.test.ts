@@ -105,12 +105,12 @@ describe('the alarms', () => {
 })
 
 it.each([
-  [{ tickMinutes: 300 }, 'tickMinutes is 300 minutes, but in profile "on-demand" it must be one of 60, 120,'],
+  [{ tickMinutes: 300 }, 'tickMinutes is 300 minutes, but the "on-demand" profile requires one of 60, 120,'],
   [{ alarms: { backlogAgeSeconds: 60 } }, 'Set it to 180 s or more'],
-  [{ canary: 'on', canaryMinutes: 5 }, 'in profile "on-demand" the canary shares the tick'],
+  [{ canary: 'on', canaryMinutes: 5 }, 'with the "on-demand" profile, the canary runs with the relay'],
   [
     { destinations: { cdc: { type: 'debezium', topic: 'orders' } }, routes: undefined },
-    'destinations.cdc cannot be used in profile',
+    'destinations.cdc is not supported with the "on-demand" profile',
   ],
 ])('%j is refused', (changes, message) => {
   expect(String(exampleRefusal({ profile: 'on-demand', alarms: {}, ...changes }))).toContain(message)
@@ -122,7 +122,7 @@ it('an RDS Proxy is refused', () => {
   const cluster = { ...props.cluster, endpoint: { engine: 'postgres', host: 'db.example.com' } } as never
   const proxy = { endpoint: 'proxy.example.com' }
   expect(() => new OutboxRelay(stack, 'Outbox', { ...props, cluster, connection: 'direct', proxy })).toThrow(
-    'proxy cannot be used',
+    'proxy is not supported',
   )
 })
 

@@ -71,11 +71,11 @@ describe('addLagAlarm', () => {
     ['queue must be a CDK queue', (outbox) => outbox.addLagAlarm('orders', 'billing' as never)],
     ['lagThreshold must be a Duration', (outbox, queue) => outbox.addLagAlarm('orders', queue, 600 as never)],
     [
-      'is 59 seconds, but must be at least a minute',
+      'is 59 seconds, but must be at least 1 minute',
       (outbox, queue) => outbox.addLagAlarm('orders', queue, Duration.seconds(59)),
     ],
     [
-      'less than the 4 days for which a message is kept',
+      "less than the queue's retention period of 4 days",
       (outbox, queue) => outbox.addLagAlarm('orders', queue, Duration.days(4)),
     ],
     ['was called twice for Shop/Billing', (outbox, queue) => [1, 2].map(() => outbox.addLagAlarm('orders', queue))],

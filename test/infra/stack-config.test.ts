@@ -23,7 +23,7 @@ describe("the stack's configuration", () => {
     )
     expect(exporting.map(([id]) => id.slice(0, -8)).sort()).toEqual(['OutboxHelperFunction', 'OutboxRelayFunction'])
     expect(() => exampleTemplate({ openTelemetry: { OUTBOX_SCHEMA: 'other' } })).toThrow(
-      'openTelemetry.OUTBOX_SCHEMA: its name must be that of an OpenTelemetry variable',
+      'openTelemetry.OUTBOX_SCHEMA: its name must be an OpenTelemetry variable name',
     )
   })
 

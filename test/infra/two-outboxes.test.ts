@@ -30,8 +30,8 @@ describe('two outboxes of one stack', () => {
     const stack = otherStack()
     outbox(stack, 'Orders')
     expect(() => outbox(stack, 'Billing')).toThrow(
-      'schema is "outbox" for shop/Billing, where shop/Orders keeps its events, in the same database ("shop"). ' +
-        'Give it one of its own, such as schema: "shop_billing"',
+      'schema is "outbox" for shop/Billing, which conflicts with shop/Orders in the same database ("shop"). ' +
+        'Use a separate schema, such as schema: "shop_billing"',
     )
     outbox(stack, 'Invoices', { cluster: { ...(propsOf(stack, {}, 'Other').cluster as OutboxCluster), database: 'invoices' } })
   })
@@ -40,8 +40,8 @@ describe('two outboxes of one stack', () => {
     const stack = otherStack()
     outbox(stack, 'Orders', { installation: 'shop' })
     expect(() => outbox(stack, 'Billing', { installation: 'shop', schema: 'billing' })).toThrow(
-      'installation is "shop" for shop/Billing, and shop/Orders has that name already. ' +
-        'Metrics and database users are named after it: give one of them another, such as installation: "billing"',
+      'installation is "shop" for shop/Billing, but shop/Orders already uses that name. ' +
+        'Metrics and database users are named after it, so choose a unique name, such as installation: "billing"',
     )
   })
 

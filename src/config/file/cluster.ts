@@ -26,7 +26,7 @@ const capacity = (min: number) =>
 const createdCluster = z.strictObject({
   minCapacity: property(
     capacity(0),
-    'The minimum capacity, in ACUs. With 0 and the profile `drain` or `on-demand`, the cluster auto-pauses when idle',
+    'The minimum capacity, in ACUs. Specify 0 with the `drain` or `on-demand` profile to let the cluster auto-pause when idle',
     String(clusterDefaults.minCapacity),
     '0 to 256, in steps of 0.5',
   ),
@@ -36,21 +36,21 @@ const createdCluster = z.strictObject({
     String(clusterDefaults.maxCapacity),
     '1 to 256, in steps of 0.5',
   ),
-  engine: property(z.enum(clusterEngines), 'The engine of the cluster. It cannot be changed later', clusterDefaults.engine),
+  engine: property(z.enum(clusterEngines), 'The database engine. It cannot be changed later', clusterDefaults.engine),
   engineVersion: property(
     z.string(),
-    'The version of the engine. A higher one [upgrades the cluster](aws-resources.md#upgrade-the-cluster)',
+    'The engine version. Increasing it [upgrades the cluster](aws-resources.md#upgrade-the-cluster)',
     clusterEngines.map((engine) => defaultVersions[engine]).join(' or '),
     `${clusterEngines.map((engine) => oldestVersions[engine].join(', ')).join('; ')}; or a later minor version`,
   ),
   deletionProtection: property(
     z.enum(['on', 'off']),
-    'Deletion protection. If it is off and you delete the stack, a final snapshot is kept',
+    "Whether to enable deletion protection. If it's off and you delete the stack, a final snapshot is kept",
     clusterDefaults.deletionProtection,
   ),
   logicalReplication: property(
     z.enum(['on', 'off']),
-    'Turns on the log that [Debezium](../guide/debezium.md) reads: logical replication, or the binary log on MySQL. Reboot the instance after a change',
+    'Enables logical replication (PostgreSQL) or binary logging (MySQL) for [Debezium](../guide/debezium.md). Reboot the instance after changing it',
     clusterDefaults.logicalReplication,
   ),
   backupRetentionDays: property(
@@ -58,17 +58,21 @@ const createdCluster = z.strictObject({
     'How long backups are kept',
     String(clusterDefaults.backupRetentionDays),
   ),
-  keyArn: property(keyArn, 'The KMS key for storage and master secret. It cannot be changed later', 'the AWS managed keys'),
+  keyArn: property(
+    keyArn,
+    "The KMS key for the storage and the master user's secret. It cannot be changed later",
+    'the AWS managed keys',
+  ),
   network: property(
     z.strictObject({
       vpcId: property(vpcId, 'An existing VPC', 'required'),
       subnetIds: property(
-        z.array(subnetId).min(2, 'must name at least 2 subnets'),
-        'Its subnets for the cluster, in at least two availability zones',
+        z.array(subnetId).min(2, 'must contain at least 2 subnets'),
+        'The subnets for the cluster, in at least two Availability Zones',
         'required',
       ),
     }),
-    'The network of the cluster',
+    'The VPC and subnets for the cluster',
     'a new VPC with isolated subnets',
   ),
 })
@@ -77,7 +81,7 @@ const createdCluster = z.strictObject({
 export const clusterSchema = z.strictObject({
   clusterArn: property(
     arn(/^arn:[^:]+:rds:[^:]+:\d{12}:cluster:.+$/, 'an Aurora cluster (arn:aws:rds:<region>:<account>:cluster:<name>)'),
-    'An existing cluster, with its Data API on',
+    'An existing cluster with the Data API enabled',
     'required without `create` or `endpoint`',
   ),
   endpoint: property(endpointSchema, 'The address of an existing database, for [a direct connection](vpc.md)', 'none'),
@@ -87,13 +91,13 @@ export const clusterSchema = z.strictObject({
       /^arn:[^:]+:secretsmanager:[^:]+:\d{12}:secret:.+-[A-Za-z0-9]{6}$/,
       'a secret, complete with its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf)',
     ),
-    'The secret of its master user, or of a user with [the same permissions](security.md#what-the-master-needs)',
+    'The secret for the master user or a user with [the same permissions](security.md#what-the-master-needs)',
     'required without `create`',
   ),
-  secretKeyArn: property(keyArn, 'The customer managed KMS key of that secret', 'the AWS managed key'),
+  secretKeyArn: property(keyArn, "The customer managed KMS key that encrypts the master user's secret", 'the AWS managed key'),
   create: property(
     createdCluster,
-    'A new cluster, Aurora Serverless v2. `{}` takes every default',
+    'Creates an Aurora Serverless v2 cluster. Specify `{}` to use the defaults',
     'required without `clusterArn` or `endpoint`',
   ),
   database: property(databaseSettings.database.parse, 'The name of the database', 'required'),

@@ -77,7 +77,7 @@ export class ConfigDocument {
     }
     let [depth, values] = [0, 0]
     const count = (offset: number): void => {
-      if (++values > MAX_VALUES) refuseAt(offset, `the file has more than the limit of ${MAX_VALUES} values`)
+      if (++values > MAX_VALUES) refuseAt(offset, `the file exceeds the limit of ${MAX_VALUES} values`)
     }
     const enter = (offset: number): void => {
       count(offset)

@@ -33,7 +33,7 @@ export function checkEngineVersion(engine: ClusterEngine, version: string): void
   if (oldest !== undefined && version.localeCompare(oldest, 'en', { numeric: true }) >= 0) return
   refuse(
     'cluster.create.engineVersion',
-    `must be a version of ${engine} that has the Data API and can pause: ${oldestVersions[engine].join(', ')}, ` +
+    `must be a version of ${engine} that supports the Data API and auto-pause: ${oldestVersions[engine].join(', ')}, ` +
       `or a later minor version. Seen: ${show(version)}`,
   )
 }

@@ -2,18 +2,22 @@ import { z } from 'zod'
 import { property, securityGroupId, subnetId, vpcId } from '../../destinations/shared/config-property.js'
 
 const host = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$/, 'must be a host name, without a scheme or port')
-const openedGroup = property(securityGroupId, 'Its security group, which the stack opens for the functions', 'none')
+const openedGroup = property(
+  securityGroupId,
+  'Its security group. The stack adds a rule that allows the functions to connect',
+  'none',
+)
 
 /** Where the functions run. */
 export const networkSchema = z.strictObject({
   vpcId: property(vpcId, 'An existing VPC', 'required'),
   subnetIds: property(
-    z.array(subnetId).min(1, 'must name at least 1 subnet').max(16, 'must name at most 16 subnets'),
+    z.array(subnetId).min(1, 'must contain at least 1 subnet').max(16, 'must contain at most 16 subnets'),
     'Private subnets, with NAT or [VPC endpoints](vpc.md#subnets-without-nat)',
     'required',
   ),
   securityGroupIds: property(
-    z.array(securityGroupId).min(1, 'must name at least 1 security group').max(5, 'must name at most 5 security groups'),
+    z.array(securityGroupId).min(1, 'must contain at least 1 security group').max(5, 'must contain at most 5 security groups'),
     "The functions' security groups. The stack does not change their outbound rules",
     'a new one',
   ),
@@ -21,9 +25,9 @@ export const networkSchema = z.strictObject({
 
 /** The address of an existing database. */
 export const endpointSchema = z.strictObject({
-  engine: property(z.enum(['postgres', 'mysql']), 'The engine of the database', 'required'),
-  host: property(host, "The writer's endpoint, as its certificate names it", 'required'),
-  port: property(z.number().int().min(1).max(65_535), 'The port of the database', '5432 or 3306'),
+  engine: property(z.enum(['postgres', 'mysql']), 'The database engine', 'required'),
+  host: property(host, "The writer endpoint. It must match the server's certificate", 'required'),
+  port: property(z.number().int().min(1).max(65_535), 'The database port', '5432 or 3306'),
   securityGroupId: openedGroup,
 })
 

@@ -78,7 +78,7 @@ function checkWhatBelongsTogether(config: PartialConfig): void {
     if (other !== undefined)
       refuse(
         `destinations.${name}`,
-        `would have the output ${output}, as destinations.${other} has: output names allow only letters and digits. Rename one of them`,
+        `would share the stack output ${output} with destinations.${other} because output names allow only letters and digits. Rename one of them`,
       )
     outputs.set(output, name)
   }
@@ -98,19 +98,22 @@ function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: 
   requireArnOrCreate('cluster', { ...existing, create }, existing.endpoint === undefined ? 'clusterArn' : 'endpoint')
   if (create === undefined) {
     if (existing.secretArn === undefined)
-      refuse('cluster.secretArn', 'is missing. An existing cluster needs it: the ARN of the secret with its credentials')
+      refuse(
+        'cluster.secretArn',
+        'is missing. For an existing cluster, specify the ARN of the secret that contains its credentials',
+      )
     return
   }
   for (const name of ['secretArn', 'secretKeyArn'] as const)
     if (existing[name] !== undefined)
       refuse(
         `cluster.${name}`,
-        'applies only to an existing cluster, but cluster.create makes a new one, whose secret RDS manages. Remove it',
+        'applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove it',
       )
   if (!/^[A-Za-z][A-Za-z0-9_]{0,62}$/.test(existing.database))
     refuse(
       'cluster.database',
-      `is ${show(existing.database)}, but RDS makes a database of 1 to 63 letters, digits or "_", beginning with a letter. Rename it`,
+      `is ${show(existing.database)}, but RDS requires a database name of 1 to 63 letters, digits or "_", beginning with a letter. Rename it`,
     )
 
   const { engine = clusterDefaults.engine, engineVersion } = create
@@ -119,17 +122,17 @@ function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: 
   if (minCapacity > maxCapacity)
     refuse(
       'cluster.create.minCapacity',
-      `is ${minCapacity}, more than cluster.create.maxCapacity (${maxCapacity}). Set it to ${maxCapacity} or less`,
+      `is ${minCapacity}, which exceeds cluster.create.maxCapacity (${maxCapacity}). Set it to ${maxCapacity} or less`,
     )
   if (minCapacity === 0 && create.logicalReplication === 'on')
     refuse(
       'cluster.create.minCapacity',
-      'is 0, so that the cluster can pause, but cluster.create.logicalReplication keeps it from pausing. Set it to 0.5',
+      'is 0 to allow the cluster to pause, but cluster.create.logicalReplication keeps it from pausing. Set it to 0.5',
     )
   if (minCapacity === 0 && (profile ?? stackSettings.profile.default) === 'continuous')
     refuse(
       'cluster.create.minCapacity',
-      'is 0, so that the cluster can pause, but profile "continuous" polls it all the time. ' +
+      'is 0 to allow the cluster to pause, but the "continuous" profile polls it constantly. ' +
         'Set profile to "drain", or cluster.create.minCapacity to 0.5',
     )
 }
@@ -140,7 +143,7 @@ function checkNetwork({ create }: StackConfig['cluster'], { network, connection 
     return
   refuse(
     'network.vpcId',
-    `is ${network.vpcId}, but the new cluster is in another VPC. Remove network, or name the same VPC in cluster.create.network`,
+    `is ${network.vpcId}, but the new cluster is in another VPC. Remove network, or specify the same VPC in cluster.create.network`,
   )
 }
 
@@ -163,7 +166,7 @@ function checkRegion(cluster: StackConfig['cluster'], { destinations = {}, userS
   for (const [property, arn] of Object.entries(arns)) {
     const seen = regionOf(arn)
     if (seen !== undefined && seen !== region)
-      refuse(property, `is in ${seen} (${arn}), but the cluster, and with it the stack, is in ${region}. Name one in ${region}`)
+      refuse(property, `is in ${seen} (${arn}), but the cluster and the stack are in ${region}. Use a resource in ${region}`)
   }
 }
 

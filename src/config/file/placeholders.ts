@@ -15,6 +15,6 @@ export function findPlaceholders(
   const name = typeof value === 'string' ? PLACEHOLDER.exec(value)?.[1] : undefined
   if (name === undefined) return []
   const setting = z.core.toDotPath(path)
-  const message = `${setting} contains \${${name}}, which is used as it is written, because variables are not filled in. Write the value itself, or generate the file`
+  const message = `${setting} contains \${${name}}, which is used literally because variables are not expanded. Specify the actual value or generate the file`
   return [{ setting, message }]
 }

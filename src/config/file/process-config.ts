@@ -38,7 +38,7 @@ export interface ProcessConfig {
 export function parseProcessConfig(value: unknown): ProcessConfig {
   const config = parsePartialConfig(value)
   const { installation, destinations, cluster } = config
-  if (installation === undefined) return refuse('installation', 'is missing. It must name this outbox, for example "orders"')
+  if (installation === undefined) return refuse('installation', 'is missing. Specify a name for this outbox, such as "orders"')
   if (destinations === undefined) return refuse('destinations', 'is missing. It must be an object')
   const { routes } = routing(Object.keys(destinations), config.routes ?? [])
   const { schema, cleanupRows } = cleanupSettings
@@ -76,8 +76,8 @@ function existingDestination(name: string, destination: DestinationConfig): Dest
     kindOf(destination).toSettings(destination) ??
     refuse(
       `destinations.${name}.create`,
-      'needs a stack, because a relay process creates no resources. Give an ARN instead. ' +
-        `If a stack has created this destination, use its output ${destinationOutput(name)} in a copy of this file`,
+      'requires a stack because a relay process cannot create resources. Specify an ARN instead. ' +
+        `If a stack created this destination, use its ${destinationOutput(name)} output in a copy of this file`,
     )
   )
 }

@@ -49,19 +49,19 @@ export const stackConfigSchema = z.strictObject({
   destinations: property(
     z
       .record(destinationName, destinationConfigSchema)
-      .refine((destinations) => Object.keys(destinations).length > 0, 'must name at least one destination'),
+      .refine((destinations) => Object.keys(destinations).length > 0, 'must contain at least one destination'),
     'The [destinations](#destinations), by name',
     'required',
   ),
   routes: property(
     routesSchema,
-    'Each is `{"eventType": "Order*", "to": ["orders", "bus"], "onFailure": "block"}`. The first match applies. With `skip`, a failed event does not block its ordering key',
+    'Rules such as `{"eventType": "Order*", "to": ["orders", "bus"], "onFailure": "block"}`. The first match applies. With `skip`, a failed event does not block its ordering key',
     'everything goes to the only destination',
   ),
   ...fileProperties(stackSettings),
   network: property(
     networkSchema,
-    '[The VPC](vpc.md) in which the functions run',
+    '[The VPC](vpc.md) to run the functions in',
     "none, or a new cluster's VPC if the connection is direct",
   ),
   alarms: property(
@@ -71,10 +71,10 @@ export const stackConfigSchema = z.strictObject({
   ),
   permissionsBoundaryArn: property(
     arn(/^arn:[^:]+:iam::(\d{12}|aws):policy\/.+$/, 'an IAM policy (arn:aws:iam::<account>:policy/<name>)'),
-    'The permissions boundary of every role',
+    'The permissions boundary to apply to all roles',
     'none',
   ),
-  tags: property(tags, 'Tags of every resource', 'none'),
+  tags: property(tags, 'Tags to apply to all resources', 'none'),
 })
 
 export type StackConfig = z.infer<typeof stackConfigSchema>

@@ -55,7 +55,7 @@ export function createOtlpSdk(options: OtlpSdkOptions): OtlpSdk {
   const batches = new BatchSpanProcessor({ exporter, maxQueueSize: MAX_QUEUED_SPANS, scheduledDelayMillis: EXPORT_DELAY_MS })
   const onEnd = (span: ReadableSpan): void => {
     if (queued >= MAX_QUEUED_SPANS) {
-      onLost(`${MAX_QUEUED_SPANS} spans are waiting, so further ones are dropped`)
+      onLost(`${MAX_QUEUED_SPANS} spans are waiting, so new spans are being dropped`)
       return
     }
     queued += 1

@@ -44,10 +44,10 @@ export function readOtlpSettings(environment: Environment, onIgnored: OnIgnored)
   if (url === undefined || protocol === undefined || tls === undefined) return undefined
 
   if (sampler !== undefined && !sampler.startsWith('parentbased_'))
-    onIgnored('OTEL_TRACES_SAMPLER', `it is "${sampler}", but the relay records exactly the events that their writer sampled`)
+    onIgnored('OTEL_TRACES_SAMPLER', `it is "${sampler}", but the relay always follows the writer's sampling decision`)
   const headers = readOption('HEADERS')
   if (headers?.value.split(',').some((pair) => pair.trim() !== '' && !/^[^=]+=./.test(pair)) === true)
-    onIgnored(headers.name, 'it must be a list such as name=value,other=value. An entry of another form is not sent')
+    onIgnored(headers.name, 'it must be a list such as name=value,other=value. Malformed entries are ignored')
   for (const name of Object.keys(environment)) {
     if (NOT_SUPPORTED.test(name) && read(name) !== undefined) onIgnored(name, "the relay's exporter does not support it")
   }
@@ -57,7 +57,7 @@ export function readOtlpSettings(environment: Environment, onIgnored: OnIgnored)
 function includesOtlp({ name, value }: Variable, onIgnored: OnIgnored): boolean {
   const exporters = value.toLowerCase().split(/\s*,\s*/)
   const others = exporters.filter((exporter) => exporter !== 'otlp' && exporter !== 'none')
-  if (others.length > 0) onIgnored(name, `the relay has no exporter "${others.join(',')}". It must be otlp or none`)
+  if (others.length > 0) onIgnored(name, `the relay does not support the "${others.join(',')}" exporter. Use otlp or none`)
   return exporters.includes('otlp') && !exporters.includes('none')
 }
 
@@ -77,7 +77,7 @@ function protocolOf(variable: Variable | undefined, onIgnored: OnIgnored): OtlpS
   if (variable === undefined) return 'http/protobuf'
   const protocol = variable.value.toLowerCase()
   if (protocol === 'http/protobuf' || protocol === 'http/json') return protocol
-  const allowed = 'It must be http/protobuf or http/json, which a collector usually takes on port 4318'
+  const allowed = 'It must be http/protobuf or http/json, which collectors usually accept on port 4318'
   onIgnored(variable.name, `it is "${variable.value}". ${allowed}. ${NO_EXPORT}`)
   return undefined
 }

@@ -77,7 +77,7 @@ describe('a usage error', () => {
   it('names the variable and the equivalent flag when a setting is missing', async () => {
     const { code, err } = await run(['status'], { OUTBOX_DATABASE: 'orders' })
     expect(err).toBe(
-      'outbox: OUTBOX_CLUSTER_ARN (or --cluster-arn) is not set. It must be: the ARN of the Aurora cluster that holds the outbox; its Data API must be on\n',
+      'outbox: OUTBOX_CLUSTER_ARN (or --cluster-arn) is not set. Set it to the ARN of the Aurora cluster that holds the outbox; the Data API must be enabled\n',
     )
     expect(code).toBe(exitCode.usage)
   })
@@ -92,12 +92,12 @@ describe('a usage error', () => {
 
   it('names the flag when the flag is wrong, and the variable when the variable is', async () => {
     expect((await run(['status', '--cluster-arn', 'orders'])).err).toMatch(
-      /^outbox: --cluster-arn is wrong: must be the ARN .* Seen: "orders"\n$/,
+      /^outbox: --cluster-arn is invalid: must be the ARN .* Seen: "orders"\n$/,
     )
     expect((await run(['status'], { ...environment, OUTBOX_SCHEMA: 'A b' })).err).toMatch(
-      /^outbox: OUTBOX_SCHEMA \(or --schema\) is wrong/,
+      /^outbox: OUTBOX_SCHEMA \(or --schema\) is invalid/,
     )
-    expect((await run(['migrate', '--installation', 'a b'])).err).toMatch(/^outbox: --installation is wrong/)
+    expect((await run(['migrate', '--installation', 'a b'])).err).toMatch(/^outbox: --installation is invalid/)
   })
 })
 

@@ -50,9 +50,9 @@ describe('a configuration file', () => {
     ['an unknown type', '{"destinations": {"a-b": {\n "type": "x"}}}', ':2:2: destinations["a-b"].type must be'],
     ['an incomplete destination', '{"destinations": {\n "a-b": {"type": "sqs"}}}', ':2:2: destinations.a-b needs queueArn'],
     ['a key named constructor', '{"source": {"constructor": null}}', ':1:2: source must be a string'],
-    ['a huge key', `{"${'k'.repeat(500_000)}": 1}`, `:1:2: ${'k'.repeat(120)}... is not a property`],
+    ['a huge key', `{"${'k'.repeat(500_000)}": 1}`, `:1:2: ${'k'.repeat(120)}... is not a valid property`],
     ['deep nesting', '['.repeat(100_000), ':1:33: the file is nested deeper than the limit of 32 levels'],
-    ['too many values', `[${'1,'.repeat(60_000)}]`, ':1:100000: the file has more than the limit of 50000 values'],
+    ['too many values', `[${'1,'.repeat(60_000)}]`, ':1:100000: the file exceeds the limit of 50000 values'],
     ['too many bytes', ' '.repeat(1024 * 1024 + 1), ': the file is larger than the limit of 1 MiB'],
   ])('is refused with the location of %s', (_, contents, message) => {
     expect(() => read(contents)).toThrow(file + message)
@@ -71,7 +71,7 @@ describe('a configuration file', () => {
       config: { routes },
       warnings: [
         expect.stringContaining(':4:7: warning: routes[0].eventType is "Order* ", which begins or ends with whitespace'),
-        expect.stringContaining(':12:7: warning: routes[2].eventType is "Paid", as in routes[1]'),
+        expect.stringContaining(':12:7: warning: routes[2].eventType is "Paid", which duplicates routes[1]'),
       ],
     })
   })
@@ -83,7 +83,7 @@ describe('a configuration file', () => {
       const { config, warnings } = read(JSON.stringify({ routes }, null, 2))
       expect(config).toEqual({ routes })
       expect(warnings).toEqual([
-        expect.stringContaining(':4:7: warning: routes[0].eventType contains ${STAGE}, which is used as'),
+        expect.stringContaining(':4:7: warning: routes[0].eventType contains ${STAGE}, which is used literally'),
       ])
       expect(warnings[0]).not.toContain('private')
     },

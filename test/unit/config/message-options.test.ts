@@ -38,7 +38,7 @@ describe('the options of a message', () => {
     ['sqs', { format: 'binary' }, 'format must be "cloudevents" or "raw", because this destination type supports only text'],
     ['sqs', { create: { order: 'fifo' }, messageGroupId: { header: 'h' } }, 'messageGroupId applies only to a standard queue'],
     ['sns', { create: { order: 'fifo' }, messageGroupId: { header: 'h' } }, 'messageGroupId applies only to a standard queue'],
-    ['eventbridge', mapping('a'), 'This kind of destination has no headers'],
+    ['eventbridge', mapping('a'), 'This destination type does not support headers'],
     ['eventbridge', { sourceByType: { 'Invoice*': 'a' } }, 'sourceByType["Invoice*"]: its name must be an exact event type'],
     ['eventbridge', { sourceByType: { 'V?': 'a' } }, 'must be an exact event type'],
     ['eventbridge', { sourceByType: { OutboxCanary: 'a' } }, 'the canary requires the main source'],
@@ -48,7 +48,7 @@ describe('the options of a message', () => {
     ['eventbridge', { sourceByType: null }, 'sourceByType must be an object. Seen: null'],
     ['eventbridge', { source: 'a' }, 'set sourceByType on its destination'],
     ['sqs', { sourceByType: { A: 'a' } }, 'Only a destination of type eventbridge'],
-    ['webhook', { tombstones: true }, 'Only a destination of type kafka or debezium has tombstones'],
+    ['webhook', { tombstones: true }, 'Only a destination of type kafka or debezium supports tombstones'],
     ['webhook', mapping('X-Tenant', 'x-tenant'), 'must not repeat a name, since HTTP headers are case-insensitive'],
     ['webhook', mapping('Content-Length'), 'controls how the request is transmitted'],
     ['webhook', mapping('Webhook-Signature'), 'which the relay sets itself'],
@@ -107,7 +107,7 @@ describe('a period in the name of a destination', () => {
 
   it('must not make two created destinations share an output', () => {
     expect(() => parsePartialConfig({ destinations: { 'a.b': kinds.sqs, 'a-b': kinds.sqs } })).toThrow(
-      'the output DestinationAbArn',
+      'the stack output DestinationAbArn',
     )
   })
 

@@ -29,7 +29,7 @@ describe('settings', () => {
   })
 
   it.each(Object.keys(environment))('report in one line that %s is not set', (name) => {
-    expect(() => parse({ [name]: '' })).toThrow(new RegExp(`^${name} is not set\\. It must be: [^\\n]+$`))
+    expect(() => parse({ [name]: '' })).toThrow(new RegExp(`^${name} is not set\\. Set it to [^\\n]+$`))
   })
 
   it.each([
@@ -45,24 +45,24 @@ describe('settings', () => {
     ['OUTBOX_LEASE_SECONDS', 'soon', 'must be an integer. Seen: "soon"'],
     ['OUTBOX_PROFILE', 'fast', '"continuous"|"drain"|"on-demand". Seen: "fast"'],
     ['OUTBOX_SOURCE', 'aws.orders', 'must not begin with "aws."'],
-    ['OUTBOX_DESTINATIONS', '{', 'must be JSON, with the double quotes that a shell may remove. Seen: "{"'],
-    ['OUTBOX_DESTINATIONS', '{}', 'must name at least one destination. Seen: {}'],
+    ['OUTBOX_DESTINATIONS', '{', 'must be JSON (check that your shell has not removed the double quotes). Seen: "{"'],
+    ['OUTBOX_DESTINATIONS', '{}', 'must contain at least one destination. Seen: {}'],
     ['OUTBOX_DESTINATIONS', '{"a b":{"type":"sqs","queueUrl":"https://x/1/q"}}', 'a b'],
     ['OUTBOX_DESTINATIONS', '{"q":{"type":"sqs","queueUrl":"https://x/1/q","fifo":true}}', 'q: Unrecognized key: "fifo"'],
   ])('reject %s = %s', (name, value, message) => {
     const attempt = (): unknown => parse({ [name]: value })
     expect(attempt).toThrow(message)
-    expect(attempt).toThrow(new RegExp(`^${name} is wrong: `))
+    expect(attempt).toThrow(new RegExp(`^${name} is invalid: `))
   })
 
   it.each([
     [
       { OUTBOX_LEASE_SECONDS: '15', OUTBOX_REQUEST_TIMEOUT_MS: '9000' },
-      'OUTBOX_REQUEST_TIMEOUT_MS is 9000: with a lease of 15 s it must be below 8000, so that a request ends before its lease',
+      'OUTBOX_REQUEST_TIMEOUT_MS is 9000, but must be below 8000 so that requests finish before the 15 s lease expires',
     ],
     [
       { OUTBOX_RETRY_BASE_MS: '900', OUTBOX_RETRY_CAP_MS: '800' },
-      'OUTBOX_RETRY_BASE_MS is 900, more than OUTBOX_RETRY_CAP_MS (800)',
+      'OUTBOX_RETRY_BASE_MS is 900, but must not exceed OUTBOX_RETRY_CAP_MS (800)',
     ],
   ] as const)('reject the conflicting values %j', (changes, message) => {
     expect(() => checkRelaySettings(parse(changes))).toThrow(message)
@@ -98,7 +98,7 @@ describe('routing', () => {
 
   it('refuses a route that can never match', () => {
     expect(() => routing(['bus', 'orders'], [{ eventType: '*', to: 'bus' }, route])).toThrow(
-      'routes[1] can never match, because routes[0] takes every event ("*"): put it last',
+      'routes[1] can never match because routes[0] matches all events ("*"). Move the catch-all route to the end',
     )
   })
 })

@@ -36,7 +36,7 @@ it('the migration waits for its permission and for the revision that was deploye
 })
 
 it('the migration fails instead of recording the routes of another revision', async () => {
-  await expect(loaderOf('deployed', () => oldParts)()).rejects.toThrow('from 0 1: they have revision old, not new')
+  await expect(loaderOf('deployed', () => oldParts)()).rejects.toThrow('from 0 1: found revision old, but expected new')
 })
 
 it.each([

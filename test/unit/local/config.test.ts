@@ -43,7 +43,7 @@ describe('the configuration file of a deployment, in the local stack', () => {
     [
       'has a number at the wrong place',
       { maxAttempts: 3 },
-      'maxAttempts is not a property here. Remove it; docs/reference/configuration.md lists the valid ones',
+      'maxAttempts is not a valid property. Remove it; docs/reference/configuration.md lists the valid ones',
     ],
     ['has a value out of range', { relay: { maxAttempts: 0 } }, 'relay.maxAttempts must be at least 1. Seen: 0 (attempts)'],
     [
@@ -54,13 +54,13 @@ describe('the configuration file of a deployment, in the local stack', () => {
     [
       'gives the URL of a queue',
       { destinations: { a: { type: 'sqs', queueUrl: 'https://sqs.eu-west-1.amazonaws.com/111122223333/a' } } },
-      'destinations.a.queueUrl is not a property here. Did you mean queueArn?',
+      'destinations.a.queueUrl is not a valid property. Did you mean queueArn?',
     ],
-    ['misspells a number', { relay: { maxAttemps: 3 } }, 'relay.maxAttemps is not a property here. Did you mean maxAttempts?'],
+    ['misspells a number', { relay: { maxAttemps: 3 } }, 'relay.maxAttemps is not a valid property. Did you mean maxAttempts?'],
     [
       'misspells a property that must be there',
       { routes: [{ eventTyp: '*', to: 'bus' }] },
-      'routes[0].eventTyp is not a property here. Did you mean eventType?',
+      'routes[0].eventTyp is not a valid property. Did you mean eventType?',
     ],
     [
       'has a destination with a space in its name',

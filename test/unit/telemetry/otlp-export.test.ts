@@ -160,5 +160,5 @@ it('drops the spans that exceed its queue, and says so', async () => {
   deliver(5000)
   await tracing.flush()
   expect(spans()).toHaveLength(512 + 4096)
-  expect(logs.logged('spans-lost')).toMatchObject([{ reason: '4096 spans are waiting, so further ones are dropped' }])
+  expect(logs.logged('spans-lost')).toMatchObject([{ reason: '4096 spans are waiting, so new spans are being dropped' }])
 })

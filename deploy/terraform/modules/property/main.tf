@@ -48,8 +48,8 @@ locals {
   seen = contains(["secretArn", "keyArn", "url", "headers", "auth"], var.key) && !can(regex("^\"arn:", local.json)) ? "" : " Seen: ${local.json}."
 
   advice = lookup({
-    create       = "Create the resource beside the module, and give its ARN."
-    secretEnv    = "Store the credentials in Secrets Manager, and set secretArn."
+    create       = "Create the resource outside the module and specify its ARN."
+    secretEnv    = "Store the credentials in Secrets Manager and set secretArn."
     sourceByType = "Only a destination of type eventbridge (a classic bus) supports sourceByType."
   }, var.key, "The valid ones are ${join(", ", keys(var.rules))}.")
 
@@ -71,7 +71,7 @@ output "path" {
 
   precondition {
     condition     = local.rule != null || var.value == null
-    error_message = "${var.path} is not a property here. ${local.advice}"
+    error_message = "${var.path} is not a valid property. ${local.advice}"
   }
 
   precondition {
@@ -96,11 +96,11 @@ output "path" {
 
   precondition {
     condition     = var.key != "url" || !can(regex("^\\w+://[^/]*@", local.text))
-    error_message = "${var.path} must not contain a user or password, because it is stored in the state. Put them into the secret."
+    error_message = "${var.path} must not contain a username or password because it is stored in the state. Store credentials in the secret instead."
   }
 
   precondition {
     condition     = !local.must_be_in_region || local.region == var.region
-    error_message = "${var.path} is in ${local.region}, but the relay is in ${var.region}. Name one in ${var.region}."
+    error_message = "${var.path} is in ${local.region}, but the relay is in ${var.region}. Use a resource in ${var.region}."
   }
 }
