@@ -1,14 +1,14 @@
 name: Bug report
-description: Something does not work as the manual says.
+description: Something doesn't work as documented.
 body:
   - type: markdown
     attributes:
-      value: Remove payloads, secrets and account ids from what you paste. Report a vulnerability as SECURITY.md describes, not here.
+      value: Remove payloads, secrets and account IDs before pasting. To report a vulnerability, follow SECURITY.md instead of opening an issue.
   - type: textarea
     id: behavior
     attributes:
       label: What happened, and what did you expect?
-      description: Include the steps, and the log lines or the alarm.
+      description: Include steps to reproduce the problem and any relevant logs or alarms.
     validations:
       required: true
   - type: textarea
@@ -16,8 +16,8 @@ body:
     attributes:
       label: Output of outbox verify
       description: >-
-        Run `npx --no-install aurora-outbox-relay verify` with the connection options of your database. It tests the server in a
-        temporary schema. If you cannot run it, say why.
+        Run `npx --no-install aurora-outbox-relay verify` with your database connection options. It tests the server in a
+        temporary schema. If you can't run it, explain why.
       render: text
     validations:
       required: true
@@ -25,6 +25,6 @@ body:
     id: setup
     attributes:
       label: Versions and setup
-      description: The versions of the package, Node.js and the database, Lambda or a process, and the kinds of destination.
+      description: List your package, Node.js and database versions, your destination types, and whether the relay runs on Lambda or as a process.
     validations:
       required: true
