@@ -92,7 +92,7 @@ locals {
       clusterArn        = { type = "string", pattern = "^arn:[^:]+:kafka:[a-z\\d-]+:\\d{12}:cluster\\/[\\w-]+\\/[\\w-]+$", must = "must be the ARN of an MSK cluster (arn:aws:kafka:<region>:<account>:cluster/<name>/<id>)" }
       secretArn         = { type = "string", pattern = "^arn:[^:]+:secretsmanager:[^:]+:\\d{12}:secret:[\\w/+=.@!-]+$", must = "must be the ARN of a secret (arn:aws:secretsmanager:<region>:<account>:secret:<name>)" }
       keyArn            = { type = "string", pattern = "^arn:[^:]+:kms:[^:]+:\\d{12}:key\\/.+$", must = "must be the ARN of a KMS key (arn:aws:kms:<region>:<account>:key/<id>)" }
-      securityGroupId   = { type = "string", pattern = "^sg-[0-9a-f]{8,17}$", must = "must be the id of a security group (sg-...)" }
+      securityGroupId   = { type = "string", pattern = "^sg-[0-9a-f]{8,17}$", must = "must be the ID of a security group (sg-...)" }
       format            = { type = "string", values = ["cloudevents", "raw", "binary"], must = "must be one of \"cloudevents\", \"raw\", \"binary\"" }
       maxBytes          = { type = "integer", minimum = 1024, maximum = 1048576, must = "must be a whole number from 1024 to 1048576" }
       requestTimeoutMs  = { type = "integer", minimum = 500, maximum = 30000, must = "must be a whole number from 500 to 30000" }
@@ -112,7 +112,7 @@ locals {
       mandatory         = { type = "boolean", must = "must be true or false" }
       secretArn         = { type = "string", pattern = "^arn:[^:]+:secretsmanager:[^:]+:\\d{12}:secret:[\\w/+=.@!-]+$", must = "must be the ARN of a secret (arn:aws:secretsmanager:<region>:<account>:secret:<name>)" }
       keyArn            = { type = "string", pattern = "^arn:[^:]+:kms:[^:]+:\\d{12}:key\\/.+$", must = "must be the ARN of a KMS key (arn:aws:kms:<region>:<account>:key/<id>)" }
-      securityGroupId   = { type = "string", pattern = "^sg-[0-9a-f]{8,17}$", must = "must be the id of a security group (sg-...)" }
+      securityGroupId   = { type = "string", pattern = "^sg-[0-9a-f]{8,17}$", must = "must be the ID of a security group (sg-...)" }
       format            = { type = "string", values = ["cloudevents", "raw", "binary"], must = "must be one of \"cloudevents\", \"raw\", \"binary\"" }
       maxBytes          = { type = "integer", minimum = 1024, maximum = 1048576, must = "must be a whole number from 1024 to 1048576" }
       requestTimeoutMs  = { type = "integer", minimum = 500, maximum = 30000, must = "must be a whole number from 500 to 30000" }
