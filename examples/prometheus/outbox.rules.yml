@@ -12,7 +12,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: an event for {{ $labels.destination }} has waited for over a minute'
+          summary: 'Outbox {{ $labels.installation }}: an event for {{ $labels.destination }} has been waiting for over a minute'
           runbook: docs/reference/runbook.md#backlog-age
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#backlog-age{{ end }}'
 
@@ -31,7 +31,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: events failed, and may block their ordering keys'
+          summary: 'Outbox {{ $labels.installation }}: events have failed and may be blocking their ordering keys'
           runbook: docs/reference/runbook.md#failed-events
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#failed-events{{ end }}'
 
@@ -41,7 +41,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: relays crash repeatedly with the same event in flight'
+          summary: 'Outbox {{ $labels.installation }}: relays are repeatedly crashing with the same event in flight'
           runbook: docs/reference/runbook.md#suspected-events
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#suspected-events{{ end }}'
 
@@ -50,7 +50,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: events are neither queued nor recorded as delivered, so no relay delivers them'
+          summary: 'Outbox {{ $labels.installation }}: events are neither queued nor recorded as delivered, so they will not be sent'
           runbook: docs/reference/runbook.md#lost-events
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#lost-events{{ end }}'
 
@@ -59,7 +59,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: rows of an adopted table were refused, or the table or its trigger has changed'
+          summary: 'Outbox {{ $labels.installation }}: rows in an adopted table were refused, or the table or its trigger has changed'
           runbook: docs/reference/runbook.md#refused-rows
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#refused-rows{{ end }}'
 
@@ -72,7 +72,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: no relay process is ready, so events wait'
+          summary: 'Outbox {{ $labels.installation }}: no relay process is ready, so events are delayed'
           runbook: docs/reference/runbook.md#relay-silent
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#relay-silent{{ end }}'
 
@@ -82,7 +82,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: the backlog is not measured, so its alerts cannot fire'
+          summary: 'Outbox {{ $labels.installation }}: the backlog is not being measured, so its alerts cannot fire'
           runbook: docs/reference/runbook.md#monitor-silent
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#monitor-silent{{ end }}'
 
@@ -95,7 +95,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: the relay repeatedly fails or restarts'
+          summary: 'Outbox {{ $labels.installation }}: the relay is repeatedly failing or restarting'
           runbook: docs/reference/runbook.md#relay-errors
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#relay-errors{{ end }}'
 
@@ -123,7 +123,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: a setting of the database keeps records out of the log that Debezium reads'
+          summary: 'Outbox {{ $labels.installation }}: a database setting is keeping records out of the log that Debezium reads'
           runbook: docs/reference/runbook.md#debezium-log-down
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#debezium-log-down{{ end }}'
 
@@ -133,7 +133,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: Debezium does not read its replication slot'
+          summary: 'Outbox {{ $labels.installation }}: Debezium is not reading its replication slot'
           runbook: docs/reference/runbook.md#replication-slot-down
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#replication-slot-down{{ end }}'
 
@@ -143,6 +143,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: the replication slot lags by more than 1 GiB'
+          summary: 'Outbox {{ $labels.installation }}: the replication slot is lagging by more than 1 GiB'
           runbook: docs/reference/runbook.md#replication-slot-lag
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#replication-slot-lag{{ end }}'
