@@ -67,7 +67,7 @@ const MATCHED_PHRASES: Readonly<Record<string, readonly string[]>> = {
   'migrate as an': ['src/store/mysql/migration.ts', 'src/store/mysql/privileges.ts', PRIVILEGE_ADVICE],
   'grant it the outbox role for this operation': [FAILURE_MESSAGE, MISSING_GRANT],
   'run GRANT ': [MISSING_GRANT, 'src/client/inbox/session.ts'],
-  'timed out': ['src/db/data-api/classify.ts', 'src/db/direct/timeout.ts', 'src/cli/commands/action.ts'],
+  'timed out': ['src/db/data-api/classify.ts', 'src/db/direct/timeout.ts', 'src/operations/format/timeout.ts'],
   'secretArn or secretEnv': [
     'src/destinations/kafka/kind.ts',
     'src/destinations/rabbitmq/kind.ts',

@@ -67,7 +67,7 @@ const mistakes: readonly Mistake[] = [
   [
     'an alarm that a drain sets off when all is well',
     { profile: 'drain', alarms: { backlogAgeSeconds: 659 } },
-    'alarms.backlogAgeSeconds is 659 s, but must exceed the schedule interval (600 s) by a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
+    'alarms.backlogAgeSeconds is 659 s, but must exceed the schedule interval (600 s) by at least a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
   ],
   [
     'an address beside a topic',

@@ -46,7 +46,7 @@ describe("the construct's props", () => {
     [
       'an alarm that fires before the tick',
       { profile: 'drain', alarms: { backlogAge: Duration.minutes(10) } },
-      'alarms.backlogAge is 600 s, but must exceed the schedule interval (600 s) by a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
+      'alarms.backlogAge is 600 s, but must exceed the schedule interval (600 s) by at least a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
     ],
     [
       'passwords that nobody would rotate',

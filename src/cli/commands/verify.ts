@@ -27,7 +27,7 @@ const columns: readonly Column<StepResult>[] = [
 /** Creates `outbox verify`. */
 export function verifyCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('verify')
-    .description('Check that the outbox works on your database, using a temporary schema.')
+    .description('Check that the outbox works on your database, using a temporary schema that is removed afterward.')
     .option(...jsonFlag)
   addConnectionOptions(command, 300)
   // --schema has no effect here, but accept it because scripts may pass the same connection flags to every command.

@@ -37,7 +37,7 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
   const guarded = markConstraints.flatMap(({ kind, name, guard }) => {
     if (kind === 'check' || guard === undefined) return []
-    const effect = guard.entry.length > 0 ? 'would change its entry in' : 'could violate'
+    const effect = guard.entry.length > 0 ? 'would add or change its entry in' : 'could violate'
     return `A row is stored unmarked and still looks pending if the mark ${effect} ${describeConstraint({ kind, name })}.`
   })
   const breakable = markConstraints.filter(({ isBreakable }) => isBreakable).map(describeConstraint)

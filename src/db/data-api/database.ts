@@ -46,6 +46,7 @@ export interface DataApiDatabase extends SqlDatabase {
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
   // This second overload lets users write stubs that return fixed rows. A stub's parameter types are inferred only if both
   // overloads have the same type parameters. `ReturnType` uses the last overload, with `unknown` for `Row`.
+  /** Runs a single statement in its own transaction. The `Row` type isn't validated at runtime. */
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
   /** Starts a transaction that you must commit or roll back yourself. For automatic commits and retries, use `transaction`. */
   begin(options?: SqlCallOptions): Promise<DataApiTransaction>

@@ -51,8 +51,10 @@ export interface DataApiTransaction extends SqlTransaction {
    * await tx.execute('INSERT INTO orders (id, total) VALUES (CAST(:id AS uuid), :total)', { id, total: 42 })
    */
   execute<Row = SqlRow>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<NoInfer<Row>>>
+  /** To set options such as a deadline, pass a `SqlStatement` instead of a string. */
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
   // See `DataApiDatabase` for why this overload exists.
+  /** To set options such as a deadline, pass a `SqlStatement` instead of a string. */
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
   /** Returns the error that aborted the transaction, if any. */
   lostBy(): SqlError | undefined

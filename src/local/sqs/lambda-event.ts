@@ -12,7 +12,7 @@ export interface SqsEvent {
 export interface SqsEventRecord {
   /** The SQS message ID, which is different from the event ID. */
   readonly messageId: string
-  /** The receipt handle. It's no longer valid because the message has already been deleted. */
+  /** The receipt handle. It's valid only in batches from `startLocalConsumer`, which deletes successful messages for you. */
   readonly receiptHandle: string
   /** The message body. */
   readonly body: string

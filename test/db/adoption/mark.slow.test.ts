@@ -122,7 +122,7 @@ it.each(['expression', 'generated column'])('marks only the rows that a unique k
     `CREATE UNIQUE INDEX once ON box (${isGenerated ? 'part' : value} DESC, ${on('event_type', 'event_type(5)')})`,
   )
   const { out } = await adopt('sent_at = now()')
-  expect(out).toContain('still looks pending if the mark would change its entry in the unique key once.')
+  expect(out).toContain('still looks pending if the mark would add or change its entry in the unique key once.')
   expect(await write('a', 'a', 'ü,)', 'ü,)')).toEqual([true, true, false, false])
 })
 

@@ -56,7 +56,7 @@ test("a service's erasure says to migrate an old schema", async () => {
   onTestFinished(() => pool.end())
   const options = { orderingKey: 'jane', actor: 'job', reason: 'asked', schema: SCHEMA }
   const erasing = pool instanceof pg.Pool ? pgDriver.eraseEvents(pool, options) : mysqlDriver.eraseEvents(pool, options)
-  await expect(erasing).rejects.toThrow(/run "outbox migrate", and grant .*outbox_eraser/)
+  await expect(erasing).rejects.toThrow(/run "outbox migrate" and grant outbox_eraser to the user/)
 })
 
 test("the reports read the profile and the tables' health of schema version 23, which has no routine doctor on MySQL", async () => {

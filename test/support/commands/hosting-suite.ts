@@ -125,7 +125,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     it.runIf(engine === 'mysql')('a migration without PROCESS succeeds, and says what the monitor lacks', async () => {
       await admin.query('REVOKE PROCESS ON *.* FROM app')
       const migrated = await outbox(ownerUrl, 'migrate')
-      expect((await outbox(ownerUrl, 'doctor')).out).toContain('the user who migrated')
+      expect((await outbox(ownerUrl, 'doctor')).out).toContain('the user who ran the migration')
       expect([migrated.code, await follow(migrated)]).toEqual([0, ['GRANT PROCESS ON *.* TO `app`@`%`']])
     })
 
