@@ -70,8 +70,12 @@ export async function pgTransactionalOutbox({ url, query, payload, keys }) {
         FROM generate_series(1, ${count}) AS n`),
     start(onEvents) {
       const settings = {
-        ...{ dbSchema: 'peer', dbTable: 'outbox', dbPublication: 'peer', dbReplicationSlot: 'peer' },
-        ...{ enableMaxAttemptsProtection: false, enablePoisonousMessageProtection: false },
+        dbSchema: 'peer',
+        dbTable: 'outbox',
+        dbPublication: 'peer',
+        dbReplicationSlot: 'peer',
+        enableMaxAttemptsProtection: false,
+        enablePoisonousMessageProtection: false,
       }
       const [shutdown] = outbox.initializeReplicationMessageListener(
         { outboxOrInbox: 'outbox', dbListenerConfig: { connectionString: url }, settings },

@@ -52,7 +52,11 @@ export const suite: Suite = async (context) => {
         settings: { ...tuning, profile: 'drain', policy },
         publishers: new Map([[DESTINATION, { ...connection.publisher(undefined), keepsKeyOrder }]]),
         telemetry: { metric: () => undefined, log: () => undefined },
-        ...{ clock: systemClock, random: systemRandom, relay: randomUUID(), deadline, hardDeadline: deadline },
+        clock: systemClock,
+        random: systemRandom,
+        relay: randomUUID(),
+        deadline,
+        hardDeadline: deadline,
       }),
     )
     await connection.close?.()

@@ -40,7 +40,10 @@ function compare(measure: string, { ours, ...peers }: { ours: number } & Record<
   return Object.entries(peers)
     .sort(([, a], [, b]) => b - a)
     .map(([name, value], rank) => ({
-      ...{ measure, unit: 'events/s', value: ours, baseline: { name, value, isPeer: true } },
+      measure,
+      unit: 'events/s',
+      value: ours,
+      baseline: { name, value, isPeer: true },
       target: rank === 0 ? { atLeast } : undefined,
     }))
 }

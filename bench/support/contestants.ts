@@ -79,8 +79,11 @@ export function relayOf(schema: Schema, { open, publisher, requestMs = 0 }: Rela
           settings: { ...tuning, profile: 'continuous', policy },
           publishers: new Map([[DESTINATION, publisher ?? sink(requestMs, onEvents)]]),
           telemetry: { metric: () => undefined, log: () => undefined },
-          ...{ clock: systemClock, random: systemRandom, relay: randomUUID() },
-          ...{ deadline, hardDeadline: deadlineAfter(systemClock, MAX_RUN_MS) },
+          clock: systemClock,
+          random: systemRandom,
+          relay: randomUUID(),
+          deadline,
+          hardDeadline: deadlineAfter(systemClock, MAX_RUN_MS),
         })
         return Promise.resolve(() => {
           remainingMs = 0

@@ -81,7 +81,10 @@ export async function openOutboxes(engine: EngineName, url: string, tools: Bench
   }
   const query = await connect()
   return {
-    ...{ engine, url, query, connect },
+    engine,
+    url,
+    query,
+    connect,
     async write(schema, count, keys = 0) {
       for (let done = 0; done < count; done += 10_000) {
         const key = keys === 0 ? 'NULL' : `CONCAT('key-', (n + ${done}) % ${keys})`

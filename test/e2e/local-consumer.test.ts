@@ -93,7 +93,10 @@ test.for([
   const sizes: number[] = []
   const name = `batches-${from}-${batchSize}`
   const options: LocalConsumerOptions = {
-    ...{ name, from, batchSize, events: [name] },
+    name,
+    from,
+    batchSize,
+    events: [name],
     handler: ({ Records }) => Promise.resolve(void sizes.push(Records.length)),
   }
   await (await startLocalConsumer(options)).stop()

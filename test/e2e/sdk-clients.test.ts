@@ -93,9 +93,13 @@ describe('outbox local, with the AWS SDK as its client', () => {
     const before = await deleted()
     const consumer = spawn(process.execPath, ['examples/javascript/count-orders.mjs'], {
       env: {
-        ...{ PATH: process.env['PATH'], AWS_ENDPOINT_URL: endpoint, AWS_REGION: region },
-        ...{ AWS_ACCESS_KEY_ID: 'local', AWS_SECRET_ACCESS_KEY: 'local' },
-        ...{ QUEUE_URL: queues['queue'], DATABASE_URL: databaseUrl },
+        PATH: process.env['PATH'],
+        AWS_ENDPOINT_URL: endpoint,
+        AWS_REGION: region,
+        AWS_ACCESS_KEY_ID: 'local',
+        AWS_SECRET_ACCESS_KEY: 'local',
+        QUEUE_URL: queues['queue'],
+        DATABASE_URL: databaseUrl,
       },
     })
     try {
@@ -113,9 +117,14 @@ describe('outbox local, with the AWS SDK as its client', () => {
     const { endpoint, region, resourceArn, secretArn, database, queues } = local.description
     const { stdout } = await promisify(execFile)(process.execPath, [program], {
       env: {
-        ...{ PATH: process.env['PATH'], AWS_ENDPOINT_URL: endpoint, AWS_REGION: region },
-        ...{ AWS_ACCESS_KEY_ID: 'local', AWS_SECRET_ACCESS_KEY: 'local' },
-        ...{ OUTBOX_CLUSTER_ARN: resourceArn, OUTBOX_SECRET_ARN: secretArn, OUTBOX_DATABASE: database },
+        PATH: process.env['PATH'],
+        AWS_ENDPOINT_URL: endpoint,
+        AWS_REGION: region,
+        AWS_ACCESS_KEY_ID: 'local',
+        AWS_SECRET_ACCESS_KEY: 'local',
+        OUTBOX_CLUSTER_ARN: resourceArn,
+        OUTBOX_SECRET_ARN: secretArn,
+        OUTBOX_DATABASE: database,
       },
     })
     expect(stdout).toContain('data: { orderId: 42 }')

@@ -50,7 +50,12 @@ async function startOutbox() {
   const aws = { AWS_ENDPOINT_URL: awsUrl, AWS_REGION: region, AWS_ACCESS_KEY_ID: 'local', AWS_SECRET_ACCESS_KEY: 'local' }
   const query = async (sql: string, ...values: string[]) => (await pool.query<object>(sql, values)).rows
   return {
-    ...{ endpoint, config, logs, pool, query, databaseUrl },
+    endpoint,
+    config,
+    logs,
+    pool,
+    query,
+    databaseUrl,
     lambda: () => stack.invoke('relay'),
     command: (...args: string[]) => runOutbox(args, { ...aws, OUTBOX_DATABASE_URL: databaseUrl }),
     write: (type: string, payload = '{}') =>

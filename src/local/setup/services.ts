@@ -48,7 +48,12 @@ export async function startServices(options: ServicesOptions): Promise<Services>
   const scheduler = createScheduler(options.invokeFunction)
   const gateway = createGateway(
     {
-      ...{ sqs, sns, events: eventBridge, 'rds-data': options.dataApi, secretsmanager: options.secretsManager, sts },
+      sqs,
+      sns,
+      events: eventBridge,
+      'rds-data': options.dataApi,
+      secretsmanager: options.secretsManager,
+      sts,
       lambda: createLambda(options.invokeFunction),
       scheduler,
     },

@@ -102,8 +102,14 @@ test('a relay that does not ask, as those of earlier releases, gets no row from 
   await query('UPDATE outbox.queue SET priority = 1')
   const claimWith = (limits: object) =>
     rig.store.claim({
-      ...{ lease: { token: randomUUID(), sendBy: deadlineAfter(systemClock, 30_000) }, leaseMs: 30_000, relay: 'test' },
-      ...{ limits: new Map([['q', limits]]), suspects: 'all', maxRows: 10, maxBytes: 700_000, waitMs: 0 },
+      lease: { token: randomUUID(), sendBy: deadlineAfter(systemClock, 30_000) },
+      leaseMs: 30_000,
+      relay: 'test',
+      limits: new Map([['q', limits]]),
+      suspects: 'all',
+      maxRows: 10,
+      maxBytes: 700_000,
+      waitMs: 0,
     })
 
   expect(await claimWith({})).toEqual([])

@@ -340,7 +340,9 @@ describe('a replay in pages', () => {
     const { events, destinations, sample } = whole
     expect(events).toBeGreaterThan(4)
     expect(await previewAction(dataApi, 'outbox', planned, inPages)).toMatchObject({
-      ...{ events, destinations, sample },
+      events,
+      destinations,
+      sample,
       mayHaveMoreKeys: true,
     })
   })

@@ -99,8 +99,13 @@ for (const engine of ['postgres', 'mysql'] as const) {
   })
   const mikroOrmInbox = async (max: number) => {
     const orm = await (isMysql ? (MysqlOrm as unknown as typeof MikroORM) : MikroORM).init({
-      ...{ ...login, dbName: login.database, driverOptions: extra, pool: { min: 0, max } },
-      ...{ entities: [Order], ensureDatabase: false, logger: () => undefined },
+      ...login,
+      dbName: login.database,
+      driverOptions: extra,
+      pool: { min: 0, max },
+      entities: [Order],
+      ensureDatabase: false,
+      logger: () => undefined,
     })
     afterAll(() => orm.close())
     return createInbox({ database: orm.em, ...options })

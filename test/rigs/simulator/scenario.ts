@@ -95,7 +95,11 @@ export function parseScenario(name: string): Scenario {
   const [, kind = '', amount] = /^(.*?)(\d+)?$/.exec(scope) ?? []
   return {
     ...defaultOptions,
-    ...{ outageSeconds: 0, atOnset: [], badShare: 0, acceptsPerSecond: Infinity, host: 'process' },
+    outageSeconds: 0,
+    atOnset: [],
+    badShare: 0,
+    acceptsPerSecond: Infinity,
+    host: 'process',
     ...scopes[oneOf('scope', kind, Object.keys(scopes))]?.(amount === undefined ? undefined : Number(amount)),
     ...Object.fromEntries(options.map(readOption)),
     trouble: oneOf('trouble', trouble, [...troubles, 'none']),

@@ -27,8 +27,15 @@ export function queueBuilder({ engine, session, series, uuid, nowPlusMs }: PlanR
     add: async (count: number, state: keyof typeof states, key = 'NULL', columns: object = {}) => {
       const writtenAt = nowPlusMs(`(i + ${added - 7_200_000})`)
       const row = {
-        ...{ event_id: uuid, destination: `'q'`, event_type: `'A'`, ordering_key: key, skips: 'false', bytes: 400 },
-        ...{ next_at: writtenAt, due_at: writtenAt, ...(!isMysql && { seq: `nextval('outbox.queue_seq')` }) },
+        event_id: uuid,
+        destination: `'q'`,
+        event_type: `'A'`,
+        ordering_key: key,
+        skips: 'false',
+        bytes: 400,
+        next_at: writtenAt,
+        due_at: writtenAt,
+        ...(!isMysql && { seq: `nextval('outbox.queue_seq')` }),
         ...states[state],
         ...columns,
       }

@@ -71,7 +71,13 @@ it('leaves out the state, and then the context, if the headers have no room', as
 async function bundle(driver: string, names: string, format: 'esm' | 'cjs') {
   const { outputFiles, metafile } = await build({
     stdin: { contents: `export ${names} from './src/client/drivers/${driver}.ts'`, resolveDir: '.' },
-    ...{ bundle: true, minify: true, write: false, metafile: true, platform: 'node', format, packages: 'external' },
+    bundle: true,
+    minify: true,
+    write: false,
+    metafile: true,
+    platform: 'node',
+    format,
+    packages: 'external',
     // As in the build, package.json contributes only the version.
     plugins: [
       {

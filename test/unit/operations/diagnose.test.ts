@@ -13,24 +13,41 @@ const hour = 3_600_000
 const id = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d'
 
 const up: Backlog = {
-  ...{ destination: 'orders', target: 'queue/orders', configured: true, paused: null, ageSeconds: 0, due: 0, scheduled: 0 },
-  ...{ retrying: 0, suspected: 0, acknowledged: 0, failed: 0, oldestFailedSeconds: 0, blockedKeys: 0 },
+  destination: 'orders',
+  target: 'queue/orders',
+  configured: true,
+  paused: null,
+  ageSeconds: 0,
+  due: 0,
+  scheduled: 0,
+  retrying: 0,
+  suspected: 0,
+  acknowledged: 0,
+  failed: 0,
+  oldestFailedSeconds: 0,
+  blockedKeys: 0,
 }
 const cause: Cause = {
-  ...{
-    destination: 'orders',
-    failed: false,
-    suspected: false,
-    errorCode: null,
-    error: null,
-    events: 1,
-    behind: 0,
-    keysBehind: 0,
-  },
-  ...{ oldestMs: nowMs - 3 * hour, id, orderingKey: null, crashes: 0, typeRange: ['', ''], keyRange: ['', ''] },
+  destination: 'orders',
+  failed: false,
+  suspected: false,
+  errorCode: null,
+  error: null,
+  events: 1,
+  behind: 0,
+  keysBehind: 0,
+  oldestMs: nowMs - 3 * hour,
+  id,
+  orderingKey: null,
+  crashes: 0,
+  typeRange: ['', ''],
+  keyRange: ['', ''],
 }
 const pass = (endedAgoMs: number, beganAgoMs = endedAgoMs): DeliveryState['life']['relay'] => ({
-  ...{ firstBeganMs: nowMs - 9 * hour, lastBeganMs: nowMs - beganAgoMs, lastUnfinishedMs: null, everySeconds: 60 },
+  firstBeganMs: nowMs - 9 * hour,
+  lastBeganMs: nowMs - beganAgoMs,
+  lastUnfinishedMs: null,
+  everySeconds: 60,
   longestMs: 0,
   ended: { beganMs: nowMs - endedAgoMs, atMs: nowMs - endedAgoMs, version: '1.0.0', totals: {} },
 })
@@ -40,7 +57,10 @@ const traffic = (written: number, delivered: number): DeliveryState['traffic'] =
   destinations: [
     {
       // The averages of five minutes are misleading on purpose.
-      ...{ destination: 'orders', writtenPerMinute: 50_000, deliveredPerMinute: 1, deliveredByMinute: [delivered / 6] },
+      destination: 'orders',
+      writtenPerMinute: 50_000,
+      deliveredPerMinute: 1,
+      deliveredByMinute: [delivered / 6],
       current: { writtenPerMinute: written, deliveredPerMinute: delivered },
     },
   ],

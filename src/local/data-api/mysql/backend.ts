@@ -24,18 +24,23 @@ export function createMysqlBackend(server: DatabaseServer): Backend {
     const known = pools.get(key)
     if (known !== undefined) return known
     const pool = mysql.createPool({
-      ...{ host: server.host, port: server.port, user: login.user, password: login.password, database },
-      ...{
-        charset: 'utf8mb4',
-        timezone: 'Z',
-        allowPublicKeyRetrieval: true,
-        connectTimeout: CONNECT_TIMEOUT_MS,
-        connectionLimit: POOL_SIZE,
-      },
+      host: server.host,
+      port: server.port,
+      user: login.user,
+      password: login.password,
+      database,
+      charset: 'utf8mb4',
+      timezone: 'Z',
+      allowPublicKeyRetrieval: true,
+      connectTimeout: CONNECT_TIMEOUT_MS,
+      connectionLimit: POOL_SIZE,
       // Passwords are only checked on connect, so close idle connections quickly to stop accepting a rotated password.
-      ...{ maxIdle: 0, idleTimeout: 1_000 },
+      maxIdle: 0,
+      idleTimeout: 1_000,
       // Return raw values without the driver's type conversion.
-      ...{ rowsAsArray: true, resetOnRelease: true, typeCast: (field: TypeCastField) => field.buffer() },
+      rowsAsArray: true,
+      resetOnRelease: true,
+      typeCast: (field: TypeCastField) => field.buffer(),
     })
     pools.set(key, pool)
     return pool
@@ -93,9 +98,20 @@ function wrap(client: PoolConnection, onEnd: () => void): Connection {
     metadata: ({ columns }) =>
       Promise.resolve(
         columns.map(({ name, type, isNullable }) => ({
-          ...{ arrayBaseColumnType: 0, isAutoIncrement: false, isCaseSensitive: false, isCurrency: false },
-          ...{ isSigned: type.kind !== 'string', label: name, name, precision: type.precision, scale: 0 },
-          ...{ nullable: Number(isNullable), schemaName: '', tableName: '', type: type.jdbcType, typeName: type.name },
+          arrayBaseColumnType: 0,
+          isAutoIncrement: false,
+          isCaseSensitive: false,
+          isCurrency: false,
+          isSigned: type.kind !== 'string',
+          label: name,
+          name,
+          precision: type.precision,
+          scale: 0,
+          nullable: Number(isNullable),
+          schemaName: '',
+          tableName: '',
+          type: type.jdbcType,
+          typeName: type.name,
         })),
       ),
     release: () => end(() => (broken ? client.destroy() : client.release())),
