@@ -1,5 +1,5 @@
 import { ConfigurationError } from '../../core/model/errors.js'
-import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
+import type { SqlCallOptions, SqlDatabase, SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
 import { executeAllReadCommitted, executeReadCommitted } from '../shared/read-committed.js'
@@ -125,6 +125,16 @@ export async function recordSettingDigests(
   const { quoted } = await engineOf(executor, options)
   const sql = `UPDATE ${quoted(schema)}.meta SET setting_digests = :digests`
   await executor.execute({ sql, parameters: { digests: JSON.stringify(digests) }, repeatable: true }, options)
+}
+
+/** Returns whether this is the statement that `recordSettingDigests` runs. */
+export function overwritesSettingDigests({ sql }: SqlStatement): boolean {
+  return sql.includes('SET setting_digests')
+}
+
+/** Returns whether the statement calls a procedure, as the `configure` and `wakeUnrouted` operations do on MySQL. */
+export function isProcedureCall({ sql }: SqlStatement): boolean {
+  return sql.startsWith('CALL ')
 }
 
 /** Converts a glob to a LIKE pattern. */

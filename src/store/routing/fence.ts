@@ -9,7 +9,7 @@ import type { MigrationContext } from '../schema/port.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { OPENING_STATEMENTS } from '../shared/read-committed.js'
 import { single, textOrNull } from '../shared/row.js'
-import { recordSettingDigests } from './configure.js'
+import { isProcedureCall, overwritesSettingDigests, recordSettingDigests } from './configure.js'
 
 export interface MigrationInvocation {
   /** If Lambda delivers a request twice, both invocations have the same ID and don't fence each other. */
@@ -33,10 +33,10 @@ export function fence(context: MigrationContext, invocation: MigrationInvocation
 
   async function executeIn(transaction: SqlExecutor, statement: SqlStatement): Promise<SqlResult> {
     await lockAndCheck(transaction, context, invocation)
-    if (statement.sql.startsWith('CALL ')) return callInSecondSession(statement)
+    if (isProcedureCall(statement)) return callInSecondSession(statement)
     const result = await transaction.execute(statement, context)
     // Writing new digests overwrites the fencing token, so restore it.
-    if (statement.sql.includes('SET setting_digests')) await lockAndCheck(transaction, context, invocation)
+    if (overwritesSettingDigests(statement)) await lockAndCheck(transaction, context, invocation)
     return result
   }
 
