@@ -7,11 +7,16 @@ import { type FinalKey, finalKeyOf, mayUse } from '../shared/final-keys.js'
 import { afterAspects } from '../shared/final-state.js'
 import { resourceBehind } from '../shared/resource-behind.js'
 import type { OutboxDestination } from './destination.js'
-import type { RelayFunction } from './relay-function.js'
+import type { HandlerFunction } from './handler-function.js'
 
 const LATE = 'got its key from an aspect or an escape hatch'
 
-export function checkDestinationKey(scope: Construct, name: string, destination: OutboxDestination, relay: RelayFunction): void {
+export function checkDestinationKey(
+  scope: Construct,
+  name: string,
+  destination: OutboxDestination,
+  relay: HandlerFunction,
+): void {
   const isV2Bus = destination.settings.type === 'eventbridgev2'
   afterAspects(scope, () => {
     const key = finalKeyOf(isV2Bus ? resourceBehind(destination.arn) : destination.resource, destination.key)
@@ -23,7 +28,7 @@ export function checkDestinationKey(scope: Construct, name: string, destination:
   })
 }
 
-export function checkFailedInvocationsKey(queue: IQueue, senders: readonly RelayFunction[]): void {
+export function checkFailedInvocationsKey(queue: IQueue, senders: readonly HandlerFunction[]): void {
   afterAspects(queue, () => {
     const key = finalKeyOf(queue, queue.encryptionMasterKey)
     if (key === undefined) return
@@ -35,7 +40,7 @@ export function checkFailedInvocationsKey(queue: IQueue, senders: readonly Relay
   })
 }
 
-function grantAdvice({ resource }: FinalKey, functions: readonly RelayFunction[]): string {
+function grantAdvice({ resource }: FinalKey, functions: readonly HandlerFunction[]): string {
   // The type of migrateFunction includes undefined.
   const calls = functions.map(
     ({ handler }) => `key.grantEncryptDecrypt(outbox.${handler}Function${handler === 'migrate' ? '!' : ''})`,

@@ -2,10 +2,10 @@ import { CustomResource, Duration, FileSystem, Lazy } from 'aws-cdk-lib'
 import type { Construct, IConstruct, IDependable } from 'constructs'
 import { refuse, inSchema } from '../../src/config/problem.js'
 import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
-import { handlerFolder, type RelayFunction } from './relay-function.js'
+import { handlerFolder, type HandlerFunction } from './handler-function.js'
 
 export interface MigrationProps {
-  readonly function: RelayFunction
+  readonly function: HandlerFunction
   /** The default is `Custom::OutboxMigration`. */
   readonly resourceType?: string
   /** The resources that the migration depends on. */
@@ -27,7 +27,7 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
   const migration = new CustomResource(scope, id, {
     resourceType: props.resourceType ?? 'Custom::OutboxMigration',
     serviceToken: props.function.function.functionArn,
-    // The invocation may be queued for a minute (relay-function.ts). No response can arrive after this timeout.
+    // The invocation may be queued for a minute (handler-function.ts). No response can arrive after this timeout.
     serviceTimeout: timeout.plus(Duration.seconds(90)),
     properties: {
       Release: FileSystem.fingerprint(handlerFolder('migrate')),

@@ -15,7 +15,7 @@ import { warn } from '../shared/warnings.js'
 import type { OutboxPlace } from './cluster.js'
 import type { OutboxDestination } from './destination.js'
 import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
-import type { HandlerName } from './relay-function.js'
+import type { HandlerName } from './handler-function.js'
 
 const DESCRIPTION = 'The functions of an outbox'
 /** Lambda's limit per function. */

@@ -13,7 +13,7 @@ import type { Construct } from 'constructs'
 import { warn } from '../shared/warnings.js'
 import type { OutboxDestination } from './destination.js'
 import type { OutboxNetwork } from './network.js'
-import { RelayFunction } from './relay-function.js'
+import { HandlerFunction } from './handler-function.js'
 
 /** Why the functions call each AWS service. Lambda delivers logs, metrics and traces, and KMS is never called directly. */
 const purposes = {
@@ -35,7 +35,7 @@ const migrationServices: ReadonlySet<Service> = new Set(['rds-data', 's3', 'secr
 
 /** Returns the AWS services that the functions call from inside the VPC. */
 function neededServices(outbox: Construct, network: OutboxNetwork): readonly Service[] {
-  const functions = outbox.node.children.filter((child) => child instanceof RelayFunction)
+  const functions = outbox.node.children.filter((child) => child instanceof HandlerFunction)
   const inside = functions.filter(({ handler }) => network.contains(handler))
   return (Object.keys(purposes) as Service[]).filter((service) => inside.some((one) => one.calls(service)))
 }

@@ -9,7 +9,7 @@ import { cleanupSettings, wakeUpSettings } from '../../src/config/settings.js'
 import { acknowledgeWildcard } from '../shared/nag.js'
 import type { Variable } from './environment.js'
 import { createInvokePolicy } from './permissions.js'
-import type { RelayFunction } from './relay-function.js'
+import type { HandlerFunction } from './handler-function.js'
 import { schedulerPrincipal } from './schedules.js'
 
 /** Enough for the JSON with a group name and two ARNs, even if the role has a path. */
@@ -17,9 +17,9 @@ const MAX_SETTING_LENGTH = 500
 
 interface WakeUpsProps {
   readonly installation: string
-  readonly relay: RelayFunction
+  readonly relay: HandlerFunction
   readonly helper: IFunction
-  readonly monitor: RelayFunction
+  readonly monitor: HandlerFunction
 }
 
 /** Triggers for the `on-demand` profile. Wake-ups invoke the monitor, and deployments invoke the other functions. */
@@ -86,7 +86,7 @@ export class WakeUps extends Construct {
   }
 
   /** Sets up the cleanup or canary function. Both run on a schedule and can make events due. */
-  addJob(job: RelayFunction): void {
+  addJob(job: HandlerFunction): void {
     keepInvocations(job.function, 2)
     this.#deployed.addTarget(new LambdaFunction(job.function))
     job.allow([new PolicyStatement({ actions: ['lambda:InvokeFunction'], resources: [this.#relay.functionArn] })])

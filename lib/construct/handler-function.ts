@@ -21,7 +21,7 @@ const ARN_SIZE = 180
 
 export type HandlerName = 'relay' | 'cleanup' | 'monitor' | 'migrate' | 'canary'
 
-export interface RelayFunctionProps {
+export interface HandlerFunctionProps {
   readonly handler: HandlerName
   /** The export of the bundle that Lambda calls. The default is `handler`. */
   readonly exportName?: string
@@ -53,7 +53,7 @@ export interface RelayFunctionProps {
 }
 
 /** A Lambda function with a dedicated role and log group. */
-export class RelayFunction extends Construct {
+export class HandlerFunction extends Construct {
   readonly handler: HandlerName
   readonly function: LambdaFunction
   readonly logGroup: LogGroup
@@ -63,7 +63,7 @@ export class RelayFunction extends Construct {
   /** The actions granted to the function's code. An action appears once per statement. */
   readonly #actions: string[] = []
 
-  constructor(scope: Construct, id: string, props: RelayFunctionProps) {
+  constructor(scope: Construct, id: string, props: HandlerFunctionProps) {
     super(scope, id)
     const { onFailure, network } = props
     this.handler = props.handler
