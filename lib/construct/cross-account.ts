@@ -19,7 +19,7 @@ export const RELAY_TAG = 'aurora-outbox-relay:relay'
  * The policies match the relay's role by account and tag. They can't use the role's ARN because the destination is deployed
  * first, and AWS rejects principals that don't exist yet.
  */
-export function admitRelay(
+export function grantCrossAccountAccess(
   scope: Construct,
   name: string,
   { resource, key, arn, statements }: OutboxDestination,

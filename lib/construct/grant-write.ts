@@ -7,7 +7,7 @@ import { cleanupSettings } from '../../src/config/settings.js'
 import { atSynthesis, isCrossAccount } from '../shared/resource-policy.js'
 import { warn } from '../shared/warnings.js'
 import { RELAY_TAG } from './cross-account.js'
-import { checkStages, comesBefore, resourcesIn, stacksAround } from './other-stacks.js'
+import { checkStages, comesBefore, resourcesIn, enclosingStacks } from './other-stacks.js'
 import { databasePermissions, transactionCalls } from './permissions.js'
 
 /** The outbox that a service writes to. */
@@ -31,7 +31,7 @@ const rungRelays = new WeakMap<IGrantable, IFunction>()
 const outboxesWithWriters = new WeakSet<IConstruct>()
 
 /** Warns during synthesis if `grantWrite` was never called. `grantWrite` itself warns if a writer can't invoke the relay. */
-export function expectRingingWriter(outbox: IConstruct): void {
+export function warnIfNoWriterGranted(outbox: IConstruct): void {
   atSynthesis(outbox, () => {
     if (outboxesWithWriters.has(outbox)) return
     warn(
@@ -60,7 +60,7 @@ export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecre
     .reduce((all, one) => all.combine(one))
 
   // This is the outermost stack that holds the service, but not the outbox.
-  const serviceStack = stacksAround(principal).findLast((stack) => !stacksAround(construct).includes(stack))
+  const serviceStack = enclosingStacks(principal).findLast((stack) => !enclosingStacks(construct).includes(stack))
   if (serviceStack === undefined) return invokeByArn(outbox, grantee).combine(database)
   if (isCrossAccount(serviceStack.account, Stack.of(construct).account)) {
     warn(
@@ -92,7 +92,7 @@ function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
 /** Only `on-demand` imports the name. Always export it so that changing the profile doesn't remove an export that's in use. */
 function exportRelayName({ relay }: WrittenOutbox, grantee: IGrantable): void {
   if (!('addEnvironment' in grantee) || !Construct.isConstruct(grantee)) return
-  const [from, to] = [relay, grantee].map((one) => stacksAround(one).at(-1))
+  const [from, to] = [relay, grantee].map((one) => enclosingStacks(one).at(-1))
   if (from !== to && from?.environment === to?.environment) from?.exportValue(relay.functionName)
 }
 

@@ -20,12 +20,12 @@ export function isLookupPending({ node }: IConstruct): boolean {
 }
 
 /** Replaces dummy values from pending lookups with valid placeholders. Returns the props unchanged if no lookup is pending. */
-export function withoutDummies<Props>(scope: IConstruct, props: Props): Props {
+export function replacePendingLookups<Props>(scope: IConstruct, props: Props): Props {
   return isLookupPending(scope) ? (replaceDummies('', props) as Props) : props
 }
 
 function replaceDummies(key: string, value: unknown): unknown {
-  if (isDummy(value)) return standIn(key, value)
+  if (isDummy(value)) return placeholderFor(key, value)
   // A cluster that is being looked up has no security groups yet.
   if (isNotANumber(value) || (key === 'securityGroups' && Array.isArray(value) && value.length === 0)) return undefined
   if (Array.isArray(value)) return value.map((item) => replaceDummies(key, item))
@@ -35,7 +35,7 @@ function replaceDummies(key: string, value: unknown): unknown {
 }
 
 /** Returns a valid placeholder for the prop, or undefined to use its default. */
-function standIn(key: string, dummy: string): string | undefined {
+function placeholderFor(key: string, dummy: string): string | undefined {
   if (key === 'clusterArn') return `arn:aws:rds:::cluster:${nameOf(dummy)}`
   const isChoice = (stackSettings as StackSettings)[key]?.schema instanceof z.ZodEnum
   return isChoice ? undefined : nameOf(dummy)

@@ -21,14 +21,14 @@ const outboxes = new WeakMap<IConstruct, Neighbour[]>()
  * @throws ConfigurationError if another outbox uses the same tables or the same name, which determines metrics and database
  * users.
  */
-export function joinNeighbours(outbox: Neighbour): void {
+export function registerOutbox(outbox: Neighbour): void {
   const { root, path } = outbox.construct.node
   const others = outboxes.get(root) ?? []
-  const namesake = others.find((other) => other.installation === outbox.installation && mayShareAccount(other, outbox))
-  if (namesake !== undefined)
+  const duplicate = others.find((other) => other.installation === outbox.installation && mayShareAccount(other, outbox))
+  if (duplicate !== undefined)
     refuse(
       'installation',
-      `is "${outbox.installation}" for ${path}, but ${namesake.construct.node.path} already uses that name. ` +
+      `is "${outbox.installation}" for ${path}, but ${duplicate.construct.node.path} already uses that name. ` +
         'Metrics and database users are named after it, so choose a unique name, such as installation: "billing"',
     )
 

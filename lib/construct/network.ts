@@ -130,7 +130,11 @@ export function createNetwork(scope: Construct, props: OutboxRelayBaseProps, { s
 }
 
 /** @throws ConfigurationError if the destination has a security group, and the relay is not in a VPC. */
-export function openDestination(network: OutboxNetwork | undefined, name: string, { network: broker }: OutboxDestination): void {
+export function allowTrafficToDestination(
+  network: OutboxNetwork | undefined,
+  name: string,
+  { network: broker }: OutboxDestination,
+): void {
   if (broker === undefined) return
   const problem = `but destinations.${name} has a security group, so the relay must run in a VPC`
   if (network === undefined) refuse('vpc', `is missing, ${problem}. Specify a VPC`)

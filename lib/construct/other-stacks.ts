@@ -9,14 +9,14 @@ export function resourcesIn(value: unknown): readonly IConstruct[] {
 }
 
 /** Returns a construct's stack followed by its parent stacks. */
-export function stacksAround(construct: IConstruct): readonly Stack[] {
+export function enclosingStacks(construct: IConstruct): readonly Stack[] {
   const stack = Stack.of(construct)
-  return [stack, ...(stack.nestedStackParent === undefined ? [] : stacksAround(stack.nestedStackParent))]
+  return [stack, ...(stack.nestedStackParent === undefined ? [] : enclosingStacks(stack.nestedStackParent))]
 }
 
 /** Returns whether a stack must deploy before a construct because it contains one of the resources or is a dependency. */
 export function comesBefore(stack: Stack, construct: IConstruct, resources: readonly IConstruct[]): boolean {
-  const earlier = new Set([construct, ...resources].flatMap(stacksAround))
+  const earlier = new Set([construct, ...resources].flatMap(enclosingStacks))
   for (const one of earlier) for (const dependency of one.dependencies) earlier.add(dependency)
   return earlier.has(stack)
 }

@@ -76,7 +76,7 @@ export function serviceRing(functionName: string | undefined, loading: Promise<L
 
 /** Reports every failure because the next scheduled invocation might be a day away. */
 function onDemandRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
-  const ring = repeatingIfSilent(createRing(loading, undefined, 2))
+  const ring = withHedgedRequest(createRing(loading, undefined, 2))
   let inFlight: Promise<void> | undefined
   let next: Promise<void> | undefined
   const start = (timeoutMs: number): Promise<void> => {
@@ -96,7 +96,7 @@ function onDemandRing(functionName: string | undefined, loading: Promise<LambdaS
 }
 
 /** Sends a second request if the first hangs because the SDK only retries failures. The first request can still succeed. */
-function repeatingIfSilent(ring: Ring): Ring {
+function withHedgedRequest(ring: Ring): Ring {
   return async (functionName, timeoutMs) => {
     const first = ring(functionName, timeoutMs)
     let timer: NodeJS.Timeout | undefined

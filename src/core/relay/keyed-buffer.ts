@@ -38,7 +38,7 @@ export class KeyedBuffer {
 
   /** Removes up to `limit` events for the next request, at most one per key. */
   next(limit: number): readonly ClaimedEvent[] {
-    const end = this.#ready.findIndex((event, index) => index === limit || goesAlone(event))
+    const end = this.#ready.findIndex((event, index) => index === limit || mustSendIndividually(event))
     return this.#ready.splice(0, end < 0 ? limit : Math.max(1, end))
   }
 
@@ -54,7 +54,9 @@ export class KeyedBuffer {
   nextFollower(previous: ClaimedEvent): ClaimedEvent | undefined {
     const blocked = previous.orderingKey === null ? undefined : this.#blocked.get(previous.orderingKey)
     const follower = blocked?.[0]
-    return follower === undefined || goesAlone(previous) || goesAlone(follower) ? undefined : blocked?.shift()
+    return follower === undefined || mustSendIndividually(previous) || mustSendIndividually(follower)
+      ? undefined
+      : blocked?.shift()
   }
 
   /** Undoes `nextFollower`. */
@@ -103,6 +105,6 @@ function isSmall({ payload }: ClaimedEvent): boolean {
  * Retries are sent individually because they could fail a whole batch. Events with payloads that must be fetched are also sent
  * individually to limit memory usage.
  */
-function goesAlone({ attempts, payload }: ClaimedEvent): boolean {
+function mustSendIndividually({ attempts, payload }: ClaimedEvent): boolean {
   return attempts > 0 || payload === null
 }

@@ -95,7 +95,7 @@ async function runForever(jobs: ProcessJobs, telemetry: ProcessTelemetry, stop: 
         await systemClock.sleep(intervalMs, stop)
       } catch (error) {
         if (!isRunning()) return
-        if (job === 'relay' && !jobs.health.hasBeenReady && isMistake(error)) throw error
+        if (job === 'relay' && !jobs.health.hasBeenReady && isPermanentError(error)) throw error
         telemetry.recordFailure(job, error)
         await systemClock.sleep(job === 'relay' ? RETRY_MS : MONITOR_INTERVAL_MS, stop)
       }
@@ -104,7 +104,7 @@ async function runForever(jobs: ProcessJobs, telemetry: ProcessTelemetry, stop: 
   await Promise.all([repeat('relay', 0), repeat('monitor', MONITOR_INTERVAL_MS), repeat('cleanup', CLEANUP_INTERVAL_MS)])
 }
 
-function isMistake(error: unknown): boolean {
+function isPermanentError(error: unknown): boolean {
   if (!(error instanceof SqlError)) return error instanceof ConfigurationError || error instanceof SchemaError
   // The Data API returns the same error for a missing secret and a Secrets Manager timeout.
   if (error.errorName === 'SecretsErrorException') return !/timed? ?out/i.test(error.message)
