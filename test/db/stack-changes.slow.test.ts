@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { createOutbox } from '../../src/client/drivers/data-api.js'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
@@ -484,25 +483,4 @@ test('users that are set up at the same time, in several databases of a cluster,
     await Promise.all([...databases, ...databases].map((database, index) => setUp(database, role, index)))
 
   expect(await team.logins()).toHaveLength(12)
-})
-
-// This is the last test, because the other teams' writers lose their role.
-test('a migration that runs before the outbox exists grants outbox_writer as the manual says', async () => {
-  const team = await newServiceTeam(account)
-  const { role, database } = team.app
-  await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')
-  const section = readFileSync('docs/reference/construct.md', 'utf8').split('### Migrations that run before the outbox')[1]!
-  const [postgres, mysql] = [...section.matchAll(/```sql\n([^]*?);\n```/g)].map(([, sql]) => sql!.split(';\n'))
-  await team.asMaster(`CREATE ROLE ${role}`)
-  // A second stage of the cluster finds the role.
-  for (const _ of ['first stage', 'second stage'])
-    for (const sql of (isPostgres ? postgres : mysql)!) await team.asMaster(sql.replace('shop_orders', role))
-
-  const schema = `${team.name}_outbox`
-  expect(await account.outbox('migrate', '--database', database, '--schema', schema)).toMatchObject({ code: 0 })
-  const stack = team.newStack()
-  expect(await team.deploy(stack, { inbox: 'off' })).toBeUndefined()
-
-  const events = [{ eventType: 'OrderChanged', payload: {} }]
-  expect(await team.serviceOf(stack).transaction((tx) => createOutbox({ schema }).write(tx, events))).toHaveLength(1)
 })

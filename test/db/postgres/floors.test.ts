@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/database/outbox-sql.js'
 import {
   cleanUpOnce,
@@ -22,16 +22,20 @@ const LONGEST_LIFE_SECONDS = 4
 const rig = await startQueueRig('floors')
 await rig.reset(DESTINATIONS, ROUTES)
 const [holder, slow, measured] = [await rig.openSession(), await rig.openSession(), await rig.openSession()]
-await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
-await holder.query('SELECT 1')
 
-// These rows are what an hour-old history of 40 keys leaves behind. Half of its events were retried.
-await rig.query(`INSERT INTO outbox.queue (event_id, destination, seq, next_at, due_at, ordering_key, priority, skips, bytes)
+async function holdSnapshotWithHistory(): Promise<void> {
+  await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
+  await holder.query('SELECT 1')
+
+  // These rows are what an hour-old history of 40 keys leaves behind. Half of its events were retried.
+  await rig.query(`INSERT INTO outbox.queue (event_id, destination, seq, next_at, due_at, ordering_key, priority, skips, bytes)
   SELECT gen_random_uuid(), 'q', nextval('outbox.queue_seq'), at, at, 'key-' || i % 40, -(i / 40 % 2), false, 300
   FROM generate_series(1, ${DEAD_ROWS}) AS i, LATERAL (SELECT now() - interval '1 hour') AS history (at)`)
-await rig.query(`INSERT INTO outbox.leases (token, destination, relay, taken_at, until, events)
+  await rig.query(`INSERT INTO outbox.leases (token, destination, relay, taken_at, until, events)
   SELECT gen_random_uuid(), 'q', 'test', now() - interval '1 hour', now(), '{}'
   FROM generate_series(1, ${DEAD_ROWS})`)
+}
+await holdSnapshotWithHistory()
 
 const setFloorsAge = (seconds: number): Promise<unknown> =>
   rig.query(`UPDATE outbox.destinations
@@ -272,12 +276,12 @@ test('a claim does not go on waiting with the lock of a destination that changed
   expect(performance.now() - startedAt).toBeLessThan(waitMs / 2)
 })
 
-// This test comes last, because it ends the snapshot.
 test('all floors go away with the snapshot', async () => {
   await rig.write('A', 'k')
   await deliver()
   expect(await rig.query('SELECT 1 FROM outbox.key_floors')).toHaveLength(1)
   await holder.query('ROLLBACK')
+  onTestFinished(holdSnapshotWithHistory)
   await eventually(async () => {
     await claimAfterExpiry()
     return !(await hasFloors())

@@ -355,7 +355,6 @@ describe('a replay in pages', () => {
   })
 })
 
-// This replaces a routine, so it comes last.
 test('beyond the counted events, the backlog still has the ages and each event that raises an alarm', async () => {
   await rig.write('Other', null, 3, { destination: 'a', inMs: 3_600_000 })
   const changes = {
@@ -371,7 +370,11 @@ test('beyond the counted events, the backlog still has the ages and each event t
   const lowered = sourceOf('backlog')
     .replace(`LIMIT ${maxCountedEvents}`, 'LIMIT 3')
     .replace(`OFFSET ${maxCountedEvents - 1}`, 'OFFSET 2')
-  await rig.query(rig.engine === 'mysql' ? lowered : `SET LOCAL search_path = outbox; ${lowered}`)
+  const install = async (sql: string): Promise<void> => {
+    await rig.query(rig.engine === 'mysql' ? sql : `SET LOCAL search_path = outbox; ${sql}`)
+  }
+  await install(lowered)
+  onTestFinished(() => install(sourceOf('backlog')))
 
   const minutes = (seconds: number) => Math.floor(seconds / 60)
   const backlogs = (await rig.store.backlog()).map((one) => [

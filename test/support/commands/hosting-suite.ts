@@ -14,11 +14,15 @@ async function outbox(url: string, line: string): Promise<Ended> {
   return { code: await runCli(line.split(' '), terminal), out: terminal.outText(), err: terminal.errText() }
 }
 
-/** Starts a server without any outbox or role. Its user `app` has what a hosting plan with one login gives. */
-async function startHostedServer(engine: EngineName) {
+async function migrate(url: string, options = ''): Promise<void> {
+  expect(await outbox(url, `migrate ${options}`.trim())).toMatchObject({ code: 0 })
+}
+
+/** Starts a server and installs the outbox as `app`, a user with only the privileges that the failed first migration advises. */
+async function startHostedServer(engine: EngineName, onFinished: (cleanUp: () => Promise<void>) => void) {
   const server = await startDatabaseServer({ engine })
   const admin = await server.open('shop')
-  afterAll(async () => {
+  onFinished(async () => {
     await admin.close()
     await server.stop()
   })
@@ -33,19 +37,25 @@ async function startHostedServer(engine: EngineName) {
     for (const sql of statements) await admin.query(sql)
     return statements
   }
-  return { admin, adminUrl: server.url('shop'), createUser, follow }
-}
-
-/** Tests the product with the privileges, and the failures, of an ordinary hosted database. The tests build on each other. */
-export async function describeHosting(engine: EngineName): Promise<void> {
-  const { admin, adminUrl, createUser, follow } = await startHostedServer(engine)
   const ownerUrl = await createUser('app')
   const refusal = await outbox(ownerUrl, 'migrate')
   const advised = await follow(refusal)
   const migration = await outbox(ownerUrl, 'migrate')
   const rig = await startProcessRig(ownerUrl)
-  afterAll(() => rig.stop())
+  onFinished(() => rig.stop())
   const once = `run --once --config ${rig.file}`
+  return { admin, adminUrl: server.url('shop'), createUser, follow, ownerUrl, advised, migration, rig, once }
+}
+
+/** Tests the product with the privileges, and the failures, of an ordinary hosted database. */
+export async function describeHosting(engine: EngineName): Promise<void> {
+  const shared = await startHostedServer(engine, afterAll)
+  const { admin, adminUrl, createUser, follow, ownerUrl, rig, once } = shared
+  if (engine === 'postgres') {
+    await admin.query('ALTER ROLE app CREATEROLE')
+    await migrate(ownerUrl)
+  }
+  const restoreConfiguration = () => migrate(adminUrl, `--config ${rig.file}`)
 
   const withFile = async (changes: object): Promise<string> => {
     await writeFile(`${rig.file}.other`, JSON.stringify({ ...rig.config, ...changes }))
@@ -59,30 +69,34 @@ export async function describeHosting(engine: EngineName): Promise<void> {
 
   describe('privileges', () => {
     it('a user who follows the advice of a refused migration can install, write, deliver and check the outbox', async () => {
-      expect(advised).toEqual(
+      // On PostgreSQL, the shared server's owner also has CREATEROLE, which the advice doesn't include.
+      const hosted = engine === 'postgres' ? await startHostedServer(engine, onTestFinished) : shared
+      hosted.rig.received.length = 0
+      expect(hosted.advised).toEqual(
         engine === 'postgres'
           ? ['GRANT CREATE ON DATABASE shop TO app']
           : ['GRANT ALL ON `outbox`.* TO `app`@`%` WITH GRANT OPTION', 'GRANT CREATE ROLE, PROCESS ON *.* TO `app`@`%`'],
       )
-      await run(openForTest(ownerUrl), insertEvents([1]))
-      expect(await outbox(ownerUrl, once)).toMatchObject({ code: 0, err: '' })
-      expect(rig.received).toEqual(['{"n":1}'])
-      expect(await outbox(ownerUrl, 'doctor')).toMatchObject({ code: 0 })
+      await run(openForTest(hosted.ownerUrl), insertEvents([1]))
+      expect(await outbox(hosted.ownerUrl, hosted.once)).toMatchObject({ code: 0, err: '' })
+      expect(hosted.rig.received).toEqual(['{"n":1}'])
+      expect(await outbox(hosted.ownerUrl, 'doctor')).toMatchObject({ code: 0 })
     })
 
     it.runIf(engine === 'postgres')(
       'an owner without CREATEROLE is told that there are no roles, and can add them later',
       async () => {
-        expect(migration.out).toContain('roles: none\n')
-        expect(migration.err).toContain('Services, relays and operators must connect as its owner')
-        expect((await outbox(ownerUrl, 'migrate')).out).toContain('nothing to do')
-        expect(await outbox(ownerUrl, 'verify')).toMatchObject({ code: 0 })
-        const guestUrl = await createUser('guest')
+        const hosted = await startHostedServer(engine, onTestFinished)
+        expect(hosted.migration.out).toContain('roles: none\n')
+        expect(hosted.migration.err).toContain('Services, relays and operators must connect as its owner')
+        expect((await outbox(hosted.ownerUrl, 'migrate')).out).toContain('nothing to do')
+        expect(await outbox(hosted.ownerUrl, 'verify')).toMatchObject({ code: 0 })
+        const guestUrl = await hosted.createUser('guest')
         expect((await outbox(guestUrl, 'status')).err).toContain('this outbox has no roles, so connect as its owner')
         expect((await outbox(guestUrl, 'migrate')).err).toContain('the outbox belongs to app, so migrate as that user')
 
-        await admin.query('ALTER ROLE app CREATEROLE')
-        expect(await outbox(ownerUrl, 'migrate')).toMatchObject({ code: 0, err: '' })
+        await hosted.admin.query('ALTER ROLE app CREATEROLE')
+        expect(await outbox(hosted.ownerUrl, 'migrate')).toMatchObject({ code: 0, err: '' })
       },
     )
 
@@ -141,6 +155,8 @@ export async function describeHosting(engine: EngineName): Promise<void> {
   })
 
   it("doctor's advice makes an operator of a user without a role, and of one with another role", async () => {
+    // Doctor expects a recent relay run.
+    await outbox(ownerUrl, once)
     const [bob, carol] = [await createUser('bob'), await createUser('carol')]
     const account = engine === 'mysql' ? "carol@'127.0.0.%'" : 'carol'
     if (engine === 'mysql') await admin.query(`RENAME USER carol TO ${account}`)
@@ -162,9 +178,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       const feed = { type: 'debezium', topic: 'orders', maxBytes: 500_000 }
       const migrated = { destinations: { ...rig.config.destinations, feed }, routes, source: 'orders' }
       expect(await outbox(adminUrl, `migrate ${await withFile(migrated)}`)).toMatchObject({ code: 0 })
-      onTestFinished(async () => {
-        await outbox(adminUrl, `migrate --config ${rig.file}`)
-      })
+      onTestFinished(restoreConfiguration)
       const driftOf = async (changes: object) =>
         (await logsOf('configuration-drift', { ...migrated, ...changes })).map(({ problem }) => String(problem).split('. If')[0])
 
@@ -186,6 +200,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     })
 
     it('logs a path, a format or a retention that was not migrated, without storing or logging the path', async () => {
+      onTestFinished(restoreConfiguration)
       const { hook } = rig.config.destinations
       const file = { destinations: { hook: { ...hook, url: `${hook.url}/t0ken`, format: 'binary' } }, retentionDays: 1 }
       const logs = await logsOf('configuration-drift', file)
@@ -210,17 +225,15 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       const withHeaders = (headers: object) => ({ destinations: { hook: { ...rig.config.destinations.hook, headers } } })
       const [a, b] = [{ column: 'aggregate_id' }, { value: 'b' }]
       const drift = [{ problem: expect.stringMatching(/^destinations.hook.headers differs/) as string }]
-      expect(await outbox(adminUrl, `migrate --config ${rig.file}`)).toMatchObject({ code: 0 })
       expect(await logsOf('configuration-drift', withHeaders({ a, b }))).toMatchObject(drift)
       expect(await outbox(adminUrl, `migrate ${await withFile(withHeaders({ a, b }))}`)).toMatchObject({ code: 0 })
-      onTestFinished(async () => {
-        await outbox(adminUrl, `migrate --config ${rig.file}`)
-      })
+      onTestFinished(restoreConfiguration)
       expect(await logsOf('configuration-drift', withHeaders({ b, a }))).toEqual([])
       expect(await logsOf('configuration-drift', {})).toMatchObject(drift)
     })
 
     it('logs a threshold of the backlog alarm that was not migrated', async () => {
+      onTestFinished(restoreConfiguration)
       const file = { alarms: { backlogAgeSeconds: 600 } }
       expect(await logsOf('configuration-drift', file)).toMatchObject([
         { problem: expect.stringContaining('alarms.backlogAgeSeconds is 600 in this file, but the database uses') as string },
@@ -282,16 +295,18 @@ export async function describeHosting(engine: EngineName): Promise<void> {
   })
 
   it.runIf(engine === 'postgres')('migrate exits with 1 if it cannot build an index', async () => {
-    await admin.query('DROP INDEX second.events_idempotency_key')
+    await migrate(adminUrl, '--schema duplicates')
+    await admin.query('DROP INDEX duplicates.events_idempotency_key')
     await admin.query(
-      `INSERT INTO second.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'k'), ('A', '{}', 'k')`,
+      `INSERT INTO duplicates.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'k'), ('A', '{}', 'k')`,
     )
-    const { code, err } = await outbox(adminUrl, 'migrate --schema second')
+    const { code, err } = await outbox(adminUrl, 'migrate --schema duplicates')
     expect(err).toContain('could not be built')
     expect(code).toBe(1)
   })
 
   it("migrate takes an outbox over if the file's takeOverFrom says so", async () => {
+    onTestFinished(async () => migrate(ownerUrl, await withFile({ takeOverFrom: 'store' })))
     const { out } = await outbox(ownerUrl, `migrate ${await withFile({ installation: 'store', takeOverFrom: 'shop' })}`)
     expect(out).toContain('installation: store\n')
   })

@@ -1,0 +1,29 @@
+// This test needs a separate server because it removes outbox_writer, which all outboxes on a server share.
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { createOutbox } from '../../src/client/drivers/data-api.js'
+import { newServiceTeam } from '../support/deployment/service-team.js'
+import { startShopAccount } from '../support/deployment/shop-account.js'
+
+const account = await startShopAccount()
+const isPostgres = account.engine === 'postgres'
+
+test('a migration that runs before the outbox exists grants outbox_writer as the manual says', async () => {
+  const team = await newServiceTeam(account)
+  const { role, database } = team.app
+  await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')
+  const section = readFileSync('docs/reference/construct.md', 'utf8').split('### Migrations that run before the outbox')[1]!
+  const [postgres, mysql] = [...section.matchAll(/```sql\n([^]*?);\n```/g)].map(([, sql]) => sql!.split(';\n'))
+  await team.asMaster(`CREATE ROLE ${role}`)
+  // A second stage of the cluster finds the role.
+  for (const _ of ['first stage', 'second stage'])
+    for (const sql of (isPostgres ? postgres : mysql)!) await team.asMaster(sql.replace('shop_orders', role))
+
+  const schema = `${team.name}_outbox`
+  expect(await account.outbox('migrate', '--database', database, '--schema', schema)).toMatchObject({ code: 0 })
+  const stack = team.newStack()
+  expect(await team.deploy(stack, { inbox: 'off' })).toBeUndefined()
+
+  const events = [{ eventType: 'OrderChanged', payload: {} }]
+  expect(await team.serviceOf(stack).transaction((tx) => createOutbox({ schema }).write(tx, events))).toHaveLength(1)
+})
