@@ -75,6 +75,12 @@ export function showSetting(setting: string, value: unknown): string {
   return show(URL_SETTING.test(setting) ? redactUrl(value) : value)
 }
 
+/** Formats an invalid URL. To hide passwords, redacts everything after the scheme unless it's only a host and port. */
+export function showInvalidUrl(text: string): string {
+  const [scheme = ''] = /^\w+:\/\//.exec(text) ?? []
+  return show(/^[\w.-]*(:\d{1,5})?$/.test(text.slice(scheme.length)) ? text : `${scheme}***`)
+}
+
 /** Keeps at most a URL's scheme and host because any other part can contain a password or token. */
 function redactUrl(text: string): string {
   const [, scheme = '', rest = ''] = /^(\w+:\/\/)?(.*)$/s.exec(text) ?? []

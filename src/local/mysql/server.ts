@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { RowDataPacket } from 'mysql2'
+import { showInvalidUrl } from '../../config/problem.js'
 import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
 import { loadMysql, openMysql } from './client.js'
 import type { LocalDatabaseServer } from '../server/contract.js'
@@ -48,7 +49,10 @@ export async function startMysql({
 export function existingMysql(address: string): LocalDatabaseServer {
   const url = URL.canParse(address) ? new URL(address) : undefined
   if (url?.protocol !== 'mysql:' || url.hostname === '' || url.username === '')
-    throw new ConfigurationError('mysqlUrl', `--mysql-url is "${address}"; allowed: mysql://user:password@host:port`)
+    throw new ConfigurationError(
+      'mysqlUrl',
+      `--mysql-url is ${showInvalidUrl(address)}; allowed: mysql://user:password@host:port`,
+    )
   const cannot = () =>
     Promise.reject(new OutboxError('DatabaseFailed', `the server at ${url.host} is external, so the local stack cannot stop it`))
   return {

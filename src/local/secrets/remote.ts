@@ -1,4 +1,5 @@
 import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager'
+import { showInvalidUrl } from '../../config/problem.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { createSecretsManagerClient } from '../../secrets/client.js'
 import { REGION } from '../protocol/service-call.js'
@@ -19,7 +20,7 @@ export interface RemoteSecrets {
 export function createRemoteSecrets(endpoint: string): RemoteSecrets {
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {
     const allowed = 'a URL, such as http://127.0.0.1:4600'
-    throw new ConfigurationError('secretsEndpoint', `secretsEndpoint is "${endpoint}"; allowed: ${allowed}`)
+    throw new ConfigurationError('secretsEndpoint', `secretsEndpoint is ${showInvalidUrl(endpoint)}; allowed: ${allowed}`)
   }
   const { AWS_REGION: region = REGION, AWS_ACCESS_KEY_ID: accessKeyId } = process.env
   const any = { accessKeyId: 'local', secretAccessKey: 'local' }

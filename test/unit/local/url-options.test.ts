@@ -1,0 +1,21 @@
+import { describe, expect, it } from 'vitest'
+import { existingMysql } from '../../../src/local/mysql/server.js'
+import { createRemoteSecrets } from '../../../src/local/secrets/remote.js'
+
+describe.each([
+  ['--mysql-url', existingMysql],
+  ['secretsEndpoint', createRemoteSecrets],
+])('an invalid %s', (option, open) => {
+  it.each([
+    ['postgres://app:hunter2@127.0.0.1', '"postgres://***"'],
+    ['mysql://app:hunter2#@127.0.0.1', '"mysql://***"'],
+    ['mysql://app:hunter2', '"mysql://***"'],
+    ['mysql://127.0.0.1?pwd=hunter2', '"mysql://***"'],
+    ['app:hunter2@127.0.0.1', '"***"'],
+    ['Server=127.0.0.1;Pwd=hunter2', '"***"'],
+    ['mysql://127.0.0.1:3306', '"mysql://127.0.0.1:3306"'],
+    ['localhost:4600', '"localhost:4600"'],
+  ])('reports %s as %s', (value, shown) => {
+    expect(() => open(value)).toThrow(`${option} is ${shown}; allowed: `)
+  })
+})
