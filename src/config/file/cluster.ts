@@ -91,7 +91,7 @@ export const clusterSchema = z.strictObject({
       /^arn:[^:]+:secretsmanager:[^:]+:\d{12}:secret:.+-[A-Za-z0-9]{6}$/,
       'a secret, complete with its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf)',
     ),
-    'The secret for the master user or a user with [the same permissions](security.md#what-the-master-needs)',
+    'The secret for the master user or a user with [the same permissions](security.md#master-user-privileges)',
     'required without `create`',
   ),
   secretKeyArn: property(keyArn, "The customer managed KMS key that encrypts the master user's secret", 'the AWS managed key'),
