@@ -31,8 +31,8 @@ export function stackChangeOf(request: DeploymentRequest, ownInstallation: strin
   // The secret template includes the installation name, and CloudFormation regenerates the value when the template changes.
   const hasOtherName = leftInstallation !== undefined && leftInstallation !== ownInstallation
   const takenOverBy = hasOtherName && left[takeOverFrom.env] === ownInstallation ? leftInstallation : undefined
-  // Successful updates also end with a delete request. Treat it as a rollback only if the deleted settings took over the outbox
-  // from the function's current installation.
+  // Successful updates also end with a delete request. Treat it as a rollback only if `takeOverFrom` in the deleted settings
+  // names the function's current installation.
   if (RequestType === 'Delete') return { isGenerated: () => takenOverBy !== undefined, isRenamed: false, takenOverBy }
   if (isRollback(request)) return { isGenerated: () => hasOtherName, isRenamed: false, takenOverBy }
 

@@ -7,8 +7,8 @@ import type { Construct } from 'constructs'
 const SNS_METRIC = 'NumberOfNotificationsFailedToRedriveToDlq'
 
 /**
- * Returns the metric for events that couldn't be sent to the dead-letter queue, or undefined if it's in another account or
- * region.
+ * Returns the metric for events that couldn't be sent to the dead-letter queue, or undefined if `from` is a topic in another
+ * account or region.
  *
  * @param filter The rule or subscription.
  */

@@ -155,7 +155,7 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     emittedBy: 'canary',
     byDestination: true,
     whenIdle: false,
-    meaning: 'Time from writing a canary event until it came back from its bus',
+    meaning: 'Time between writing a canary event and receiving it from the bus',
   },
 }
 

@@ -123,9 +123,9 @@ function occasionally(terminal: Terminal): (line: string) => void {
 function backfillProgress(terminal: Terminal): OnProgress {
   const show = occasionally(terminal)
   return (moved, listed) => {
-    if (moved > 0) show(`moved ${moved} of ${countOf(listed, 'row')}`)
+    if (moved > 0) show(`backfilled ${moved} of ${countOf(listed, 'row')}`)
     else if (listed > 0)
-      terminal.err(`moving ${countOf(listed, 'pending row')}; if this is interrupted, run the same command again\n`)
+      terminal.err(`backfilling ${countOf(listed, 'pending row')}; if this is interrupted, run the same command again\n`)
   }
 }
 

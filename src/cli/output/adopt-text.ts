@@ -52,7 +52,7 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
     pending !== undefined && isBackfilling && `Pending rows are sent in order of ${pending.orderBy}.`,
     pending !== undefined &&
       !isBackfilling &&
-      'The pending rows were already moved, so existing rows are not sent. To move them again, run with --undo first.',
+      'The pending rows were already backfilled, so existing rows are not sent. To send them again, run with --undo first.',
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. If their events have been cleaned up, they are sent again.',
     mark.length === 0 && 'Rows are not marked because --mark was not specified. An old poller would send them again.',
@@ -73,10 +73,10 @@ export function resultLines({ table }: Adoption, { change, totals }: AdoptResult
     totals === undefined
       ? []
       : [
-          `Moved ${countOf(totals.sent, 'pending row')}.`,
+          `Backfilled ${countOf(totals.sent, 'pending row')}.`,
           totals.refused > 0 && `Refused ${countOf(totals.refused, 'row')}. To see why, run: outbox refused`,
           totals.unmarked > 0 &&
-            `Could not mark ${countOf(totals.unmarked, 'row')}. Unmarked rows were moved but still look pending.`,
+            `Could not mark ${countOf(totals.unmarked, 'row')}. Unmarked rows were backfilled but still look pending.`,
           totals.duplicate > 0 && `Skipped ${countOf(totals.duplicate, 'row')} already in the outbox.`,
           totals.gone > 0 &&
             `Skipped ${countOf(totals.gone, 'row')} that another process sent or deleted during the backfill. Is the old poller still running?`,

@@ -3,7 +3,7 @@
 import { OutboxError } from '../../core/model/errors.js'
 import { fieldsOf } from './message-content.js'
 
-/** The database-side timeout for a redelivered event. */
+/** How long a redelivered event waits for a locked inbox record. The database enforces this timeout. */
 const REDELIVERY_WAIT_MS = 1_000
 /** The client-side timeout is longer because it includes network and execution time. */
 const FIRST_DELIVERY_WAIT_MS = 3_000

@@ -53,8 +53,8 @@ function findLoss(value: unknown): Loss | undefined {
   if (type !== 'Object') return [`an instance of ${type}`, 'convert it to a string, an array or a plain object']
   const inherited = inheritedProperties(value)
   if (inherited.some((property) => 'get' in property))
-    return ['an object whose data is only in getters', 'give its class a toJSON method']
-  return inherited.some(holdsData) ? ['an object whose data is only inherited', 'copy it into a plain object'] : undefined
+    return ['an object that exposes its data only through getters', 'give its class a toJSON method']
+  return inherited.some(holdsData) ? ['an object with only inherited properties', 'copy it into a plain object'] : undefined
 }
 
 /** Unlike `instanceof`, this also recognizes objects from another realm, such as a test runner's sandbox. */

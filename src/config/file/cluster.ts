@@ -4,7 +4,7 @@ import { databaseSettings } from '../settings.js'
 import { clusterEngines, defaultVersions, oldestVersions } from './engine.js'
 import { endpointSchema, proxySchema } from './network.js'
 
-/** The defaults of a new cluster. */
+/** Default settings for a new cluster. */
 export const clusterDefaults = {
   minCapacity: 0.5,
   /** 8 GiB of memory. */

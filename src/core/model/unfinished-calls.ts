@@ -24,8 +24,8 @@ class Call<Value> extends Promise<Value> {
 }
 
 /**
- * Makes the commit of `tx` wait for `work` if `tx` was passed to `watchCalls`. Once `hasEffectBegun` returns true, the caller
- * might commit from inside `work`, which would deadlock. From that point, only a commit after `endOfWork` waits.
+ * Makes the commit of `tx` wait for `work` if `tx` was passed to `watchCalls`. Once `hasEffectBegun` returns true, the user's
+ * callback has started and might commit from inside `work`. To avoid a deadlock, commits then skip the wait until `endOfWork`.
  */
 export function beforeCommit<Value>(tx: unknown, work: Promise<Value>, hasEffectBegun?: () => boolean): Promise<Value> {
   const calls = watched.get(tx as object)

@@ -7,7 +7,7 @@ import type { OutboxStore } from '../ports/index.js'
  * transfers compete for CPU time until none of them finishes within its lease.
  */
 const MAX_ACTIVE_BYTES = 2_000_000
-/** A request stops counting this long after it was sent so that a hanging destination can't block the others. */
+/** How long a request counts toward `MAX_ACTIVE_BYTES`. This limit keeps a hung destination from blocking the others. */
 const COUNTED_MS = 2000
 /** The cache must outlast the reads that one destination can start ahead of the others. */
 const MAX_CACHED_BYTES = 2 * MAX_ACTIVE_BYTES

@@ -51,7 +51,7 @@ function createSession(library: typeof mysql, options: SessionOptions): Session 
     isOpen: () => connected().isOpen(),
     async cancel(signal) {
       if (!holdsLock) return
-      // Only the same user may kill a session, and a rotation may have switched to another.
+      // Users can only kill their own sessions, so use the original credentials if a rotation has switched users.
       const current = await untilAborted(options.currentLogin(), signal)
       const login = current.username === options.login.username ? current : options.login
       const second = openConnection(library, { ...options, login })

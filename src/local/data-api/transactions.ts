@@ -96,7 +96,7 @@ export function createTransactions(idleMs: number, engine: DatabaseServer['engin
       const { answer, done } = start(transaction.connection, transaction.database)
       void done.then((error) => {
         if (error === undefined || isSurvived(error)) rest(transaction)
-        // On MySQL, the service cannot even roll back after a result that was too large.
+        // On MySQL, the Data API can't roll back a transaction after a result exceeds the size limit.
         else if (engine === 'mysql' && error instanceof DataApiFault && error.message.includes('size limit')) {
           lose(transaction, new DataApiFault('InternalServerErrorException', ''))
         } else lose(transaction)

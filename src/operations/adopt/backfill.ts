@@ -1,5 +1,5 @@
 // The backfill sends the rows that were pending when a table was adopted. Each batch commits together with its progress. The
-// schema and the command's output call it the move.
+// schema and the command's JSON output call it the move.
 import { SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {

@@ -1,6 +1,6 @@
 import type { NewEventRow } from './writing-port.js'
 
-/** Encodes events as one JSON parameter. Each payload is a string in it, so it is stored byte for byte. */
+/** Encodes events as one JSON parameter. Payloads are embedded as strings so that they're stored byte for byte. */
 export function eventsJson(events: readonly NewEventRow[]): string {
   return JSON.stringify(events.map(columnsOf))
 }

@@ -245,7 +245,7 @@ it('sends the held rows when an unfinished move is undone, and the others when t
   await expect(rig.adopt(request, { before: once(isSending, interrupt) })).rejects.toThrow('interrupted')
   await write(service)
   await expect(rig.adopt({ ...request, pending: 'true' })).rejects.toThrow('is unfinished')
-  expect((await rig.cli(['doctor'])).out).toContain('still being moved')
+  expect((await rig.cli(['doctor'])).out).toContain('still being backfilled')
 
   const context = await rig.contextOf()
   await undoAdoption(context, (await planUndo(context, 'box'))!)
