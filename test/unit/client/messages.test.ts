@@ -112,7 +112,7 @@ it.each([undefined, '0197f3a2-5b1c-7d3e-8f00-000000000001'])(
 
 it('adds the replay ID to a parsed CloudEvent whose prototype has no constructor', () => {
   const fields = { specversion: '1.0', id, type, data }
-  const value: object = Object.assign(Object.create(Object.create(null)), fields)
+  const value = Object.assign(Object.create(Object.create(null) as object) as object, fields)
 
   expect({ ...fromKafka({ value, headers: { [REPLAY_ID_HEADER]: id } }) }).toEqual({ ...fields, replayid: id })
 })
