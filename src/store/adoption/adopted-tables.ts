@@ -94,7 +94,7 @@ export function findFault(
   const hasBeforeTrigger = definition.where !== undefined || Object.keys(definition.mark).length > 0
   const spoiled = hasBeforeTrigger ? findDependentDefaults(defaults ?? {}, Object.keys(columns)) : []
   if (spoiled.length > 0) {
-    const cause = 'MySQL miscomputes a default that reads another column while the table is adopted with --where or --mark'
+    const cause = 'MySQL incorrectly evaluates defaults that reference other columns in a table adopted with --where or --mark'
     return { fault: 'default-broken', problem: `is getting incorrect values in ${spoiled.join(' and ')} because ${cause}` }
   }
 

@@ -93,7 +93,7 @@ async function installTrigger(context: MigrationContext, rows: readonly Settings
 export async function requireDebeziumLog(context: MigrationContext): Promise<readonly string[]> {
   const { debezium } = await engineOf(context.database, context)
   const { problems, warnings } = await debezium.inspectLog(context)
-  const failure = "Debezium would not find its records in the database's log, because"
+  const failure = 'Debezium cannot read events from the database log because'
   if (problems.length > 0 && !(await hasDebeziumDestination(context))) throw new SchemaError(`${failure} ${problems.join('; ')}`)
   return [...problems.map((problem) => `${failure} ${problem}`), ...warnings.map((warning) => `for Debezium, ${warning}`)]
 }

@@ -10,7 +10,7 @@ export async function readMeta(executor: SqlExecutor, schema: string, options?: 
   const [row] = (await executor.execute({ sql, repeatable: true }, options)).rows
   if (row === undefined) {
     throw new SchemaError(
-      `table meta in schema "${schema}" is empty, which can happen after a TRUNCATE or a restore without data: ` +
+      `the meta table in schema "${schema}" is empty, which can happen after a TRUNCATE or a restore without data: ` +
         'run the migration to restore it (outbox migrate --config <file>)',
     )
   }

@@ -41,7 +41,7 @@ export function findAlteredTables(
       const name = key.startsWith(`column ${table}.`) ? key.slice(`column ${table}.`.length) : undefined
       if (name === undefined || !found.endsWith(' NOT NULL') || columns.some((column) => column.name === name)) continue
       report(
-        `column ${table}.${name} is not part of the outbox and needs a value, so inserts fail`,
+        `column ${table}.${name} is not part of the outbox and is NOT NULL with no default, so inserts fail`,
         `ALTER COLUMN ${/^[a-z_][a-z\d_]*$/.test(name) ? name : '<column>'} SET DEFAULT <value>`,
       )
     }

@@ -180,7 +180,9 @@ async function buildRequiredIndexes(
   if (indexes.length === 0) return catalogue
   const [failure] = (await buildIndexes(target, catalogue, indexes)).problems
   if (failure === undefined) return readCatalogue(target)
-  throw new SchemaError(`${failure.problem}, and the upgrade needs it: migrate again, or first run ${failure.cure}`)
+  throw new SchemaError(
+    `${failure.problem}. The upgrade requires this index. Run the migration again, or first build the index manually: ${failure.cure}`,
+  )
 }
 
 async function acceptEvents({ context, engine: { migration } }: MigrationTarget): Promise<void> {

@@ -190,11 +190,13 @@ function withAlteredTables(error: unknown, { context, engine, statements }: Migr
 
 function refuseTooNew(meta: InstalledMeta | null, schema: string): void {
   if (meta === null) {
-    throw new SchemaError(`schema "${schema}" belongs to a newer release and its meta table is empty: migrate with that release`)
+    throw new SchemaError(
+      `schema "${schema}" was migrated by a newer release and its meta table is empty: migrate with that release`,
+    )
   }
   if (isOlder(relayVersion, meta.minRelayVersion)) {
     throw new SchemaError(
-      `schema "${schema}" belongs to a newer release: it needs ${meta.minRelayVersion} or later, but this is ${relayVersion}. Migrate with the newer release`,
+      `schema "${schema}" was migrated by a newer release: it needs ${meta.minRelayVersion} or later, but this is ${relayVersion}. Migrate with the newer release`,
     )
   }
 }

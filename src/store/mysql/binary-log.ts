@@ -30,7 +30,7 @@ const requiredValues: Readonly<Record<string, string>> = {
 }
 
 const recommendedValues: readonly { readonly setting: string; readonly value: string; readonly risk: string }[] = [
-  { setting: 'sync_binlog', value: '1', risk: 'a crash of the host can remove committed records from the binary log' },
+  { setting: 'sync_binlog', value: '1', risk: 'committed records can be lost from the binary log if the host crashes' },
   {
     setting: 'binlog_error_action',
     value: 'ABORT_SERVER',
@@ -42,7 +42,7 @@ export async function inspectLog(context: MigrationContext): Promise<LogSettings
   const { database, schema } = context
   const variables = await readVariables(database, context)
   // Only warn about these settings. They're common on development servers, and every release keeps the events queued.
-  const wrong = findWrongVariables(variables).map((problem) => `${problem}. Events for Debezium remain queued until then`)
+  const wrong = findWrongVariables(variables).map((problem) => `${problem}. Events remain queued until you change this setting`)
   if (text(variables, 'log_bin') === 'OFF') return { problems: [], warnings: wrong }
 
   const risks = recommendedValues

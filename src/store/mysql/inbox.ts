@@ -48,8 +48,8 @@ async function insert(run: Run, record: InboxRecord): Promise<InsertResult> {
   // IGNORE also suppresses truncation and constraint errors, which must not be mistaken for an already processed event.
   if (rows.length === 0) {
     throw new SchemaError(
-      `${tableOf(record)} did not store the event's key unchanged: ` +
-        'check that the table is unaltered and the connection uses utf8mb4',
+      `${tableOf(record)} rejected or modified the event's key: ` +
+        'check that the table has not been altered and that the connection uses utf8mb4',
     )
   }
   return { isNew: flagIn(rows, 'recorded'), sessionId: sessionIn(rows) }

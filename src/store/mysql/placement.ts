@@ -32,9 +32,9 @@ export const placement: Placement = {
     const literal = `'${current.replaceAll("'", "''")}'`
     const problem =
       `the outbox in schema "${schema}" belongs to the database "${recorded}", but this connection uses "${current}". ` +
-      "MySQL schemas are server-wide, so the two would deliver each other's events. " +
+      "MySQL schemas are server-wide, so the relays for these databases would deliver each other's events. " +
       `To create a separate outbox for "${current}", set schema to a different name and have its services write there. ` +
-      `To share this outbox between both, connect to the database "${schema}". ` +
+      `To share this outbox between the two databases, connect to the database "${schema}". ` +
       `If the database was renamed, run UPDATE ${quotedSchema(schema)}.meta SET service_database = ${literal}`
     if (refusesOthers) throw new SchemaError(problem)
     return [problem]

@@ -125,6 +125,6 @@ export async function requireSettings(context: MigrationContext): Promise<void> 
   }
   const unsupported = await readViolations(context, sessionRequirements)
   if (unsupported.length > 0) {
-    throw new SchemaError(`${unsupported.join('; ')}. Then reboot the writer if the change is pending a reboot`)
+    throw new SchemaError(`${unsupported.join('; ')}. Then reboot the writer instance if the change requires it`)
   }
 }

@@ -41,7 +41,7 @@ export const privileges: PrivilegeAdvisor = {
     const row = single((await database.execute({ sql: migratorSql, parameters, repeatable: true }, context)).rows)
     const me = text(row, 'me')
     const owner = textOrNull(row, 'other_owner')
-    if (owner !== null) return `the ${subject} belongs to ${owner}, so migrate as that user or as a member of it`
+    if (owner !== null) return `the ${subject} belongs to ${owner}, so run the migration as that role or one of its members`
     if (!boolean(row, 'has_schema')) {
       if (boolean(row, 'may_create_schema')) return undefined
       return `as the database's owner, run: GRANT CREATE ON DATABASE ${text(row, 'database')} TO ${me}`
@@ -69,7 +69,7 @@ export const privileges: PrivilegeAdvisor = {
     if (missing === undefined) return []
     return [
       `this outbox has no roles because user ${text(missing, 'me')} is not allowed to create them. Services, relays and operators must ` +
-        'connect as its owner, which lets them read and change all events. To add the roles, migrate again with CREATEROLE',
+        'connect as its owner, which lets them read and change all events. To add the roles, run the migration again as a user with CREATEROLE',
     ]
   },
 }

@@ -41,7 +41,8 @@ async function waitForBuilds({ database, schema, clock, deadline }: MigrationCon
     JOIN pg_class c ON c.oid = p.relid
     WHERE p.datname = current_database() AND c.relnamespace = to_regnamespace('${quotedSchema(schema)}')`
   while ((await database.execute({ sql, repeatable: true }, { deadline })).rows.length > 0) {
-    if (deadline.remainingMs() < RESERVE_MS) throw new SchemaError('a build is still running, see pg_stat_progress_create_index')
+    if (deadline.remainingMs() < RESERVE_MS)
+      throw new SchemaError('an index build is still running; check its progress in pg_stat_progress_create_index')
     await clock.sleep(500)
   }
 }

@@ -29,8 +29,8 @@ async function readSettings({ database, deadline }: MigrationContext): Promise<S
   const row = single((await database.execute({ sql: SETTINGS_SQL, repeatable: true }, { deadline })).rows)
   const encoding = text(row, 'encoding')
   const encodingProblem =
-    `server_encoding is ${encoding}, so one character that cannot be converted to or from UTF8 can fail a write ` +
-    "or stop deliveries. Dump the database and restore it into one created with ENCODING 'UTF8'"
+    `server_encoding is ${encoding}, so a single character that cannot be converted to or from UTF8 can cause a write to fail ` +
+    "or stop deliveries. Dump the database and restore it into a new database created with ENCODING 'UTF8'"
   const readOnlyRemedy = `ALTER ROLE ${text(row, 'login')} SET default_transaction_read_only = off and reconnect`
   return {
     encodingProblem: encoding === 'UTF8' ? null : encodingProblem,

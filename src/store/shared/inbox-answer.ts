@@ -33,7 +33,7 @@ function valueIn(rows: readonly SqlRow[], column: string, pattern: RegExp, allow
     rows.length !== 1 ? `${rows.length} rows` : value === undefined ? 'no such column' : `an unexpected ${typeof value}`
   throw new ConfigurationError(
     'database',
-    `the inbox cannot read its result: it expected one row with ${allowed} in "${column}", but got ${seen}. ` +
+    `the inbox cannot read the query result: expected one row with ${allowed} in "${column}", but got ${seen}. ` +
       'Use a connection without options or plugins that transform results',
   )
 }

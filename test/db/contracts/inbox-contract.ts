@@ -186,7 +186,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
 
     test.runIf(isMysql)('fails rather than skips an event whose key MySQL truncates', async () => {
       await asOwner(`ALTER TABLE ${schema}.inbox_events MODIFY event_id VARCHAR(3) NOT NULL`)
-      await expect(handles(open({ consumer: 'stock' }), 'abcd')).rejects.toThrow("did not store the event's key unchanged")
+      await expect(handles(open({ consumer: 'stock' }), 'abcd')).rejects.toThrow("rejected or modified the event's key")
     })
   })
 

@@ -140,7 +140,7 @@ describe('an unknown schema', () => {
     await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
     await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99, min_relay_version = '9.1.0'`)
     await expect(migrate(database, within(schema))).rejects.toThrow(
-      `schema "${schema}" belongs to a newer release: it needs 9.1.0 or later, but this is ${relayVersion}. Migrate with the newer release`,
+      `schema "${schema}" was migrated by a newer release: it needs 9.1.0 or later, but this is ${relayVersion}. Migrate with the newer release`,
     )
   })
 

@@ -93,7 +93,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
         expect(await outbox(hosted.ownerUrl, 'verify')).toMatchObject({ code: 0 })
         const guestUrl = await hosted.createUser('guest')
         expect((await outbox(guestUrl, 'status')).err).toContain('this outbox has no roles, so connect as its owner')
-        expect((await outbox(guestUrl, 'migrate')).err).toContain('the outbox belongs to app, so migrate as that user')
+        expect((await outbox(guestUrl, 'migrate')).err).toContain('the outbox belongs to app, so run the migration as that role')
 
         await hosted.admin.query('ALTER ROLE app CREATEROLE')
         expect(await outbox(hosted.ownerUrl, 'migrate')).toMatchObject({ code: 0, err: '' })

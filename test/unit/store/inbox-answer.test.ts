@@ -22,7 +22,7 @@ describe.each(['postgres', 'mysql'] as const)("the inbox's results on %s", (engi
     ['an empty text', [{ recorded: '', markable: 1 }]],
     ['a second row', [{ recorded: 0, markable: 1 }, {}]],
   ])('are never guessed: %s', async (_shape, rows) => {
-    const unreadable = 'the inbox cannot read its result'
+    const unreadable = 'the inbox cannot read the query result'
     await expect(insert(rows)).rejects.toThrow(unreadable)
     await expect(store.isStillRecorded(answering(rows), record)).rejects.toThrow(unreadable)
     await expect(store.canStoreQueue(answering(rows), 'outbox')).rejects.toThrow(unreadable)
@@ -30,6 +30,6 @@ describe.each(['postgres', 'mysql'] as const)("the inbox's results on %s", (engi
   })
 
   test('do not show a duplicate if there is no row', async () => {
-    await expect(insert([])).rejects.toThrow(/cannot read its result|did not store/)
+    await expect(insert([])).rejects.toThrow(/cannot read the query result|rejected or modified/)
   })
 })

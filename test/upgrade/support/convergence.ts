@@ -246,7 +246,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
   test('an outbox whose tables were all emptied says so, and works again after the migration', async () => {
     const schema = await install()
     await emptyAllTables(schema)
-    await expect(readMeta(database, schema)).rejects.toThrow(/table meta .* is empty.*run the migration/)
+    await expect(readMeta(database, schema)).rejects.toThrow(/the meta table .* is empty.*run the migration/)
     expect(await converge(schema)).toMatchObject({
       schemaVersion,
       restored: ['the queue of events without a route', 'the row of meta'],

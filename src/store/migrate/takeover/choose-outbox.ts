@@ -50,7 +50,7 @@ export async function chooseOutbox(
   throw new SchemaError(
     `the format 1 outbox in schema "${named.schema}" is served by installation "${named.installation}", not by "${own}". ` +
       `To upgrade it, set installation to "${named.installation}" (it no longer defaults to the stack name). ` +
-      `To also rename it, set takeOverFrom (--take-over-from) to "${named.installation}". ` +
+      `To also rename the installation, set takeOverFrom (--take-over-from) to "${named.installation}". ` +
       'For a separate outbox, choose another schema',
   )
 }

@@ -106,8 +106,8 @@ export async function moveOutbox(takeover: Takeover): Promise<void> {
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error
     throw new SchemaError(
-      `the takeover of ${takeover.oldSchema}.outbox is unfinished. Services can write, but events may wait until you deploy or ` +
-        `migrate again, which resumes it. Cause: ${error.message}`,
+      `the takeover of ${takeover.oldSchema}.outbox is unfinished. Services can still write events, but delivery may be delayed until you deploy or ` +
+        `migrate again to resume the takeover. Cause: ${error.message}`,
       { cause: error },
     )
   }

@@ -48,7 +48,7 @@ export async function runSteps(takeover: Takeover, steps: readonly [Step, ...Ste
     if (step === undefined || progress.newSchema !== context.schema) {
       throw new SchemaError(
         `another migration started moving ${oldSchema}.${table} to schema "${progress.newSchema}" ` +
-          `and is at step "${progress.step}": rerun that migration to finish the takeover`,
+          `and is at step "${progress.step}": run that migration again to finish the takeover`,
       )
     }
     await step.before?.()
