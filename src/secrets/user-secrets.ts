@@ -86,7 +86,7 @@ export async function readLogin(
   const login = parseLogin(answer.SecretString ?? '')
   if (login === undefined || !isPlainPassword(login.password)) {
     const wanted = 'JSON with a "username" and a printable ASCII "password"'
-    throw new OutboxError('SecretInvalid', `the secret for the ${role}'s database user is not ${wanted}: ${arn}`)
+    throw new OutboxError('SecretInvalid', `the secret for the ${role}'s database user must contain ${wanted}: ${arn}`)
   }
   return { login, versionId: answer.VersionId ?? '', createdMs: answer.CreatedDate?.getTime() ?? 0 }
 }

@@ -130,7 +130,7 @@ test.runIf(isMysql).for(named('/data-api', 'Kysely'))(
       const send = (sql: string) => driver.sendBySecondClient?.(tx, sql) ?? driver.send(tx, sql)
       await database.fail('deadlock', send).catch(() => driver.inbox.handle(`message/${id}`, () => Promise.resolve()))
     })
-    await expect(handled).rejects.toThrow(/transaction (was rolled back|ended before)/)
+    await expect(handled).rejects.toThrow(/transaction (was rolled back|ended while)/)
   },
 )
 

@@ -15,6 +15,6 @@ export async function withOwnOutcome<Tx, Value>(
     await outcome
     throw error
   }
-  if (outcome === undefined) throw new TypeError("the database's transaction method returned without calling its argument")
+  if (outcome === undefined) throw new TypeError("the database's transaction method returned without calling the callback")
   return outcome
 }

@@ -7,8 +7,8 @@ export function warnOfRetries(maxAttempts: number): void {
   if (hasWarned || !(maxAttempts > 1)) return
   hasWarned = true
   process.emitWarning(
-    `The RDS Data API client has maxAttempts ${maxAttempts}, so a statement whose response is lost may run twice. ` +
-      'Create it with { maxAttempts: 1 }',
+    `The RDS Data API client has maxAttempts ${maxAttempts}, so a statement may run twice if its response is lost. ` +
+      'Create the client with { maxAttempts: 1 }',
     'DataApiRetryWarning',
   )
 }

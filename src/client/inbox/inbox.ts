@@ -193,7 +193,10 @@ export function inboxOf<Tx, Database>(
     }
     // An effect that swallows an error may continue after the database rolled back, and the commit would not report that.
     if (driver.provenBy === undefined && !(await store.isStillRecorded(run, record)))
-      throw new OutboxError('TransactionOver', 'the transaction ended before the handler did: the event will be redelivered')
+      throw new OutboxError(
+        'TransactionOver',
+        'the transaction ended while the handler was still running: the event will be redelivered',
+      )
     await driver.checkIfJoined?.(tx)
     return { handled: true, value }
   }

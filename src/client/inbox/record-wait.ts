@@ -40,7 +40,7 @@ export function waitLimitedByTimer(abandon: (reason: OutboxError) => void): Reco
 }
 
 function recordLocked(waitedMs: number, cause?: unknown): OutboxError {
-  const reason = 'another transaction is probably handling it, or was abandoned and has yet to roll back'
+  const reason = 'another transaction is probably handling it, or was abandoned and has not rolled back yet'
   return new OutboxError('RecordLocked', `the event could not be recorded within ${waitedMs} ms: ${reason}`, { cause })
 }
 

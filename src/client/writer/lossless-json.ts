@@ -53,7 +53,7 @@ function findLoss(value: unknown): Loss | undefined {
   if (type !== 'Object') return [`an instance of ${type}`, 'convert it to a string, an array or a plain object']
   const inherited = inheritedProperties(value)
   if (inherited.some((property) => 'get' in property))
-    return ['an object that exposes its data only through getters', 'give its class a toJSON method']
+    return ['an object that exposes its data only through getters', 'add a toJSON method to its class']
   return inherited.some(holdsData) ? ['an object with only inherited properties', 'copy it into a plain object'] : undefined
 }
 

@@ -91,7 +91,7 @@ function timestamp(value: unknown): string {
 function headersText(headers: unknown): string {
   // A Map or a Headers object would silently become {}.
   if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
-    throw new InvalidEventError('headers', `headers must be an object of strings, not ${nameOf(headers)}`)
+    throw new InvalidEventError('headers', `headers must be an object with string values, not ${nameOf(headers)}`)
   }
   for (const [name, value] of Object.entries(headers as Record<string, unknown>)) {
     if (typeof value !== 'string')
@@ -163,10 +163,7 @@ function requireJson(json: string): void {
     JSON.parse(json)
   } catch {
     // Drop the parser's error because it quotes the payload.
-    throw new InvalidEventError(
-      'payload',
-      'payload is a string and must be valid JSON text; to send plain text, wrap it in an object',
-    )
+    throw new InvalidEventError('payload', 'payload is a string but is not valid JSON; to send plain text, wrap it in an object')
   }
 }
 

@@ -36,7 +36,7 @@ export async function measureBacklog(options: {
     if (!configured || options.deployedDestinations?.includes(destination) !== false) continue
     unrouted.push(backlog)
     const problem =
-      'the deployed relay does not have this destination, so its events are waiting. Deploy the destination, or run the migration without it'
+      'this destination is not configured in the deployed relay, so its events are waiting. Deploy the destination, or run the migration without it'
     telemetry.log('configuration-drift', { destination, problem })
   }
   telemetry.metric('UnroutedAge', Math.max(0, ...unrouted.map(({ ageSeconds }) => ageSeconds)))

@@ -25,7 +25,7 @@ export async function requireUsableClient(client: RDSDataClient): Promise<void> 
   if (isTooOld(client)) {
     throw new ConfigurationError(
       'client',
-      'client: its version of @aws-sdk/client-rds-data is too old to work with this package; ' +
+      'client uses a version of @aws-sdk/client-rds-data that is too old for this package; ' +
         'create it with createRdsDataClient()',
     )
   }
@@ -33,7 +33,7 @@ export async function requireUsableClient(client: RDSDataClient): Promise<void> 
   if (attempts !== 1) {
     throw new ConfigurationError(
       'client',
-      `client: its maxAttempts is ${attempts}, but it must be 1 because SDK retries can resend statements that already ran; ` +
+      `client must have maxAttempts set to 1, not ${attempts}, because SDK retries can resend statements that already ran; ` +
         'create it with createRdsDataClient()',
     )
   }

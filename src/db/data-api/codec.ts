@@ -49,7 +49,10 @@ function decodeField(field: Field, column: { readonly name: string; readonly typ
   if (field.longValue !== undefined) {
     // The SDK's JSON parser has already lost precision on larger values.
     if (!Number.isSafeInteger(field.longValue))
-      throw undecodable(`column "${column.name}"`, 'is an integer beyond 2^53 sent as a number')
+      throw undecodable(
+        `column "${column.name}"`,
+        'is an integer too large to be represented exactly as a number (2^53 or more in magnitude)',
+      )
     return isBigint ? BigInt(field.longValue) : field.longValue
   }
   // MySQL flags text with a `_bin` collation as binary, so it may arrive as a blob. PostgreSQL's bytea is never text.

@@ -116,7 +116,7 @@ export function createDataApiDatabase(
       const policy = { retryOn: transientFailures, deadline: callOptions?.deadline }
       const { answer } = await connection.send((abortSignal) => client.send(command, { abortSignal }), policy)
       if (answer.transactionId === undefined) {
-        throw new SqlError('ambiguous', 'BeginTransaction returned no transaction id', {
+        throw new SqlError('ambiguous', 'BeginTransaction did not return a transaction ID', {
           errorName: 'UnreadableAnswer',
         })
       }

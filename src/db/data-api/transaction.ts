@@ -108,7 +108,7 @@ export function joinTransaction(
   if (typeof transactionId !== 'string' || transactionId === '')
     throw new ConfigurationError(
       'transactionId',
-      `transactionId must be the id that BeginTransaction returned, not ${JSON.stringify(transactionId)}`,
+      `transactionId must be the ID returned by BeginTransaction, not ${JSON.stringify(transactionId)}`,
     )
   const { client, inputWith, clock } = connection
   const inTurn = createSerializer()

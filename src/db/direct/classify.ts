@@ -39,8 +39,8 @@ const SETUP_ADVICE: readonly (readonly [RegExp, string])[] = [
   ],
   [/unsupported startup parameter/, 'the pooler does not support the options parameter, so remove it from the URL'],
   // These errors come from mysql2, which rejects the authentication plugins on the client side.
-  [/mysql_clear_password/, 'add auth=iam to the URL if the user has IAM authentication'],
-  [/using unknown plugin/, 'check the user name, and that the user is identified with caching_sha2_password'],
+  [/mysql_clear_password/, 'add auth=iam to the URL if the user is configured for IAM authentication'],
+  [/using unknown plugin/, 'check the user name, and that the user authenticates with caching_sha2_password'],
 ]
 
 /** Classifies a failure to get a connection. The statement was not sent. */

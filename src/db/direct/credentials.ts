@@ -52,7 +52,9 @@ async function readSecretLogin(arn: string): Promise<Login> {
   const { readSecret } = await import('../../secrets/client.js')
   const login = parseLogin(await readSecret(arn).catch((error: unknown) => unavailable(`secret ${arn} cannot be read`, error)))
   if (login !== undefined) return login
-  throw new SqlError('permanent', `secret ${arn} is not JSON with "username" and "password"`, { errorName: 'SecretInvalid' })
+  throw new SqlError('permanent', `secret ${arn} must contain JSON with "username" and "password" fields`, {
+    errorName: 'SecretInvalid',
+  })
 }
 
 async function signToken({ host, port }: DatabaseUrl, username: string): Promise<string> {

@@ -7,12 +7,12 @@ export const SEVERAL_HOSTS = "specifies multiple hosts; allowed: one host, such 
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^$/, `is empty; allowed: ${FORM}`],
   [/^(export +)?\w+ *= *["']?[\w+:]+:\/\//, 'starts with a variable assignment; specify only the URL'],
-  [/^(psql|mysql) /, `is a command line; allowed: ${FORM}`],
+  [/^(psql|mysql) /, `is a shell command, not a URL; allowed: ${FORM}`],
   [
     /^\$[\w{(]|^%\w+%$|\$\{[^}]*\}(?!.*@)|@.*\$\w/s,
     'has a variable that was not expanded; specify its value or let the shell expand it',
   ],
-  [/^["'`‘’“”]|["'`‘’“”][,;]?$/, 'has a quotation mark at its start or end; remove it'],
+  [/^["'`‘’“”]|["'`‘’“”][,;]?$/, 'starts or ends with a quotation mark; remove it'],
   [/^(jdbc:)?mariadb[:+]/i, 'is for MariaDB, which is not supported; if the server is MySQL, begin the URL with mysql://'],
   [/^prisma(\+postgres)?:/i, 'uses a Prisma-specific protocol; specify a direct TCP connection URL for the database'],
   [/@(tcp|unix)\(/, `is a data source name (DSN) for Go's MySQL driver; allowed: ${FORM}`],
@@ -21,15 +21,15 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
     /^(?!(jdbc:)?(postgres|postgresql|postgis|pgsql|mysql2?|trilogy)(\+\w+)?:\/\/)/i,
     `is not a valid URL: it must begin with postgres:// or mysql://`,
   ],
-  [/\s#/, 'is followed by a comment; put the comment on a line of its own'],
-  [/[\r\n]/, 'has a line break; write it on one line'],
+  [/\s#/, 'is followed by a comment; move the comment to a separate line'],
+  [/[\r\n]/, 'contains a line break; put the URL on a single line'],
   [/:\/\/([^/?#]*@)?[^/?#@]*,[^/?#@]*([/?][^@]*)?$/, SEVERAL_HOSTS],
   [/%(?![\da-f]{2})/i, 'has a "%" that is not part of a valid escape sequence; write it as %25'],
   [/:\/\/[^/?#]*[/?#].*@|#/s, `contains a "#", or an "@" after a "/" or "?"; ${ENCODING} and in parameter values`],
-  [/&amp;|;[^@]*$/, 'has ";" after its host; begin the parameters with "?", and separate them with a plain "&"'],
+  [/&amp;|;[^@]*$/, 'contains ";" after the host; begin the parameters with "?", and separate them with a plain "&"'],
   [/\s[^@]*$/, 'contains whitespace; remove it or encode spaces as %20'],
   [/^[^?]*=[^@]*$|\?.*\?/, 'has a misplaced parameter; begin the parameters with "?", and separate them with "&"'],
-  [/:\/\/(.*@)?(\[.*\]|[^:/@]*):[^:/@]*([/?][^@]*)?$(?<!:\d+([/?][^@]*)?)/, 'has a port that is not a number, or no "@host"'],
+  [/:\/\/(.*@)?(\[.*\]|[^:/@]*):[^:/@]*([/?][^@]*)?$(?<!:\d+([/?][^@]*)?)/, 'has a non-numeric port or is missing "@host"'],
 ]
 
 /** Explains why a string isn't a valid database URL. */

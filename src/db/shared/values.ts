@@ -8,8 +8,9 @@ export function checkParameter(name: string, value: unknown): SqlParameter {
     if (Number.isSafeInteger(value)) return value
     throw refused(name, 'a number that is not an integer within +-(2^53 - 1)', 'a bigint, or a string that you cast in the SQL')
   }
-  if (typeof value !== 'bigint') throw refused(name, typeof value, 'string, boolean, null, or an integer as number or bigint')
-  if (BigInt.asIntN(64, value) !== value) throw refused(name, 'a bigint beyond 64 bits', 'a string that you cast in the SQL')
+  if (typeof value !== 'bigint') throw refused(name, typeof value, 'a string, a boolean, null or an integer (number or bigint)')
+  if (BigInt.asIntN(64, value) !== value)
+    throw refused(name, 'a bigint that does not fit in 64 bits', 'a string that you cast in the SQL')
   return value
 }
 
@@ -25,7 +26,7 @@ export function decodeText(bytes: Uint8Array, column: string): string {
   try {
     return utf8.decode(bytes)
   } catch {
-    throw undecodable(`column "${column}"`, 'holds binary data that is not valid UTF-8')
+    throw undecodable(`column "${column}"`, 'contains binary data that is not valid UTF-8')
   }
 }
 

@@ -99,7 +99,7 @@ export function describeDataApiService(
     })
 
     test('an empty transaction id is refused', () => {
-      expect(() => database.joinTransaction('')).toThrow('transactionId must be the id that BeginTransaction returned, not ""')
+      expect(() => database.joinTransaction('')).toThrow('transactionId must be the ID returned by BeginTransaction, not ""')
     })
 
     test.runIf(!isMysql).for([

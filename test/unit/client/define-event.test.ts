@@ -92,7 +92,7 @@ it.each([
 ])('a schema whose validation has %s is rejected, without an unhandled rejection', (_what, sku) => {
   const error = refusal(() => defineEvent('OrderCreated', { schema: z.object({ sku }) })({ sku: 'x' }))
   expect(error).toMatchObject({ code: 'Configuration', setting: 'schema' })
-  expect(error.message).toContain('the schema of OrderCreated returns a promise')
+  expect(error.message).toContain('the schema for OrderCreated returns a promise')
 })
 
 describe('the types of a defined event', () => {

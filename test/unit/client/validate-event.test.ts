@@ -35,8 +35,8 @@ describe('a payload', () => {
   test.each<[string, unknown, RegExp]>([
     ['a text encoded twice', '"{\\"orderId\\":42}"', /bare JSON string, so it was probably encoded twice/],
     ['the same behind white space', '\n "x"', /bare JSON string/],
-    ['a text that is no JSON', 's3cret', /must be valid JSON text/],
-    ['an empty text', '', /must be valid JSON text/],
+    ['a text that is no JSON', 's3cret', /is a string but is not valid JSON/],
+    ['an empty text', '', /is a string but is not valid JSON/],
     ['half of a surrogate pair', '{"a":"\ud800"}', /unpaired Unicode surrogate/],
     ['a date', new Date(), /is a Date, which serializes to a bare JSON string/],
     ['undefined', undefined, /not undefined/],

@@ -59,7 +59,9 @@ describe('decoding Data API rows', () => {
   })
 
   test('an integer that lost digits is rejected', () => {
-    expect(() => decode('int8', { longValue: 2 ** 53 })).toThrow('column "it" of the result is an integer beyond 2^53')
+    expect(() => decode('int8', { longValue: 2 ** 53 })).toThrow(
+      'column "it" of the result is an integer too large to be represented exactly',
+    )
   })
 
   test('MySQL text that arrives as a blob is decoded unchanged, and other bytes are refused', () => {

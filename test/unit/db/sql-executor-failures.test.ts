@@ -109,7 +109,7 @@ describe('an SDK client', () => {
     const retrying = new RDSDataClient({ endpoint: server!.endpoint, region: 'us-east-1', credentials })
     const database = createDataApiDatabase({ ...arns, client: retrying })
     await expect(database.execute(select)).rejects.toMatchObject({ code: 'Configuration', setting: 'client' })
-    await expect(database.execute(select)).rejects.toThrow('maxAttempts is 3, but it must be 1')
+    await expect(database.execute(select)).rejects.toThrow('must have maxAttempts set to 1, not 3')
     expect(operations()).toEqual([])
     retrying.destroy()
   })
