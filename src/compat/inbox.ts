@@ -108,7 +108,7 @@ async function recordEvent(
 
 function requireEventId(eventId: unknown): void {
   if (typeof eventId !== 'string')
-    throw new InvalidEventError('eventId', `eventId must be a string, not of type ${typeof eventId}`)
+    throw new InvalidEventError('eventId', `eventId must be a string, not a value of type ${typeof eventId}`)
   const bytes = Buffer.byteLength(eventId)
   if (bytes < 1 || bytes > MAX_ID_BYTES)
     throw new InvalidEventError('eventId', `eventId must be 1 to ${MAX_ID_BYTES} bytes long, not ${bytes}`)

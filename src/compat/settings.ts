@@ -16,12 +16,12 @@ export interface Upgraded<Value> {
 /** Maps each removed setting to an explanation of the current behavior. */
 const REMOVED = {
   keyRows: 'the relay automatically chooses how many events to claim per key',
-  maxShards: 'there are no shards',
+  maxShards: 'the outbox no longer uses shards',
   idleWaitMs: 'an idle relay waits in the database',
   releasePerSecond: 'a recovered destination receives its backlog as fast as relay.requestsInFlight allows',
   leaseLost: 'the backlog alarms report late events',
   dataApiErrors: 'the relayErrors alarm fires if the database is unreachable',
-  minCapacity: 'pass the DatabaseCluster itself to have its capacity checked',
+  minCapacity: 'capacity is checked automatically if you pass a DatabaseCluster',
 } as const
 
 export const REMOVED_TUNING = ['keyRows', 'maxShards', 'idleWaitMs', 'releasePerSecond'] as const

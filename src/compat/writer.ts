@@ -74,7 +74,7 @@ export function createOutbox(options: OutboxOptions): Outbox {
     for (const { id, eventType, availableAt, orderingKey } of rows) {
       if (availableAt === undefined || orderingKey === undefined) continue
       const message =
-        `event type "${eventType}" is written with availableAt and orderingKey: ` +
+        `event type "${eventType}" specifies both availableAt and orderingKey: ` +
         'scheduled events are not ordered relative to other events with the same key'
       onWarning({ code: 'ScheduledOrder', message, eventType, eventId: id })
     }
@@ -97,7 +97,7 @@ export function createOutbox(options: OutboxOptions): Outbox {
 /** Unlike the current writer, this entry point ignores unknown fields of an event. */
 function requireListOfObjects(events: unknown): void {
   const typeOf = (value: unknown): string => (value === null ? 'null' : `a value of type ${typeof value}`)
-  if (!Array.isArray(events)) throw new InvalidEventError('events', `events must be a list, not ${typeOf(events)}`)
+  if (!Array.isArray(events)) throw new InvalidEventError('events', `events must be an array, not ${typeOf(events)}`)
   const index = events.findIndex((event) => typeof event !== 'object' || event === null)
   if (index >= 0)
     throw new InvalidEventError(`events[${index}]`, `events[${index}] must be an object, not ${typeOf(events[index])}`)

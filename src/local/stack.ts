@@ -46,7 +46,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
   const log = options.log ?? (() => undefined)
   const inbox: unknown = options.inbox ?? 'on'
   if (inbox !== 'on' && inbox !== 'off')
-    throw new ConfigurationError('inbox', `inbox is ${JSON.stringify(inbox)}; allowed: "on", "off"`)
+    throw new ConfigurationError('inbox', `inbox is ${JSON.stringify(inbox)}, but must be "on" or "off"`)
   const config = readLocalConfig(options.config)
   const advice = withoutRoutes(config.routing)
   if (advice !== undefined) log(`configuration: ${advice}`)
@@ -168,7 +168,8 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
       invokeRelay(name) {
         const found = functions.relays.find((one) => one.name === name)
         const names = functions.relays.map((one) => one.name).join(', ')
-        if (found === undefined) throw new ConfigurationError('name', `relay is "${name}"; allowed: ${names}`)
+        if (found === undefined)
+          throw new ConfigurationError('name', `relay "${name}" does not exist. Available relays: ${names}`)
         return found.invoke()
       },
       stop: () => (stopping ??= stopAll()),

@@ -111,7 +111,9 @@ test('a consumer with an unknown option runs, and warns of it', async () => {
   onTestFinished(() => warn.mockRestore())
   const options = { name: 'misspelt', from: 'bus', events: ['A'], maxReceiveCount: 1, batchSize: 1, maxRecieveCount: 2 }
   await consume(options, {})
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('startLocalConsumer ignores "maxRecieveCount"'), 'OutboxWarning']])
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('startLocalConsumer ignores the unknown option "maxRecieveCount"'), 'OutboxWarning'],
+  ])
 })
 
 test('a created queue has its dead-letter queue and visibility timeout, and a consumer can read it', async () => {

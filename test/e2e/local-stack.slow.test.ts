@@ -85,7 +85,7 @@ describe('a local stack', () => {
     await clients.insert('WhileFrozen', '{"n":4}', 'queue')
     await clients.take('queue', 1)
     stack.signalRelay(second!.pid, 'SIGCONT')
-    expect(() => stack.invokeRelay('relay-9')).toThrow('relay is "relay-9"; allowed: relay-1, relay-2')
+    expect(() => stack.invokeRelay('relay-9')).toThrow('relay "relay-9" does not exist. Available relays: relay-1, relay-2')
     void back
   })
 
@@ -109,7 +109,7 @@ describe('a local stack', () => {
     ],
     ['PUT', 'faults', '{"rules":[{"service":"sqs","fault":{"kind":"latency"}}]}', 400, 'rules[0].fault.ms is absent'],
     ['PUT', 'faults', '{"rulez":[],"rules":[]}', 400, 'rulez is []: Unrecognized key'],
-    ['POST', 'invoke/doctor', undefined, 400, 'handler is "doctor"; allowed: relay, cleanup, monitor, migrate'],
+    ['POST', 'invoke/doctor', undefined, 400, 'handler is "doctor", but must be one of: relay, cleanup, monitor, migrate'],
     ['POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
     ['GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; available routes:'],
   ])('%s /_local/%s %s responds with %i: %s', async (method, path, body, status, error) => {

@@ -173,7 +173,7 @@ const mistakes: readonly Mistake[] = [
       destinations: { bus: { type: 'sqs', create: {}, keyArn: 'arn:aws:kms:eu-central-1:111122223333:key/orders' } },
       routes: [],
     },
-    'destinations.bus.keyArn applies only to an existing resource, but destinations.bus.create makes a new one. Remove it',
+    'destinations.bus.keyArn applies only to an existing resource, so it cannot be used with destinations.bus.create. Remove keyArn',
   ],
   [
     'a queue that is half FIFO',

@@ -105,7 +105,7 @@ describe('the alarm Consumer lag', () => {
   it('cannot have a threshold that no message of a created queue reaches', () => {
     const destinations = { mail: { type: 'sqs', create: { lagThresholdSeconds: 86_400, retentionDays: 1 } } }
     expect(() => exampleStack({ destinations, routes: [] })).toThrow(
-      'destinations.mail.create.lagThresholdSeconds is 86400, but must be less than the retention of 86400 s',
+      'destinations.mail.create.lagThresholdSeconds is 86400, but must be less than the retention period (86400 s)',
     )
   })
 })

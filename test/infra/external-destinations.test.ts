@@ -115,7 +115,9 @@ describe('brokers and webhooks in the construct', () => {
   })
 
   it('need the credentials of their authentication, and never take them from the environment', () => {
-    expect(() => OutboxDestination.kafka({ bootstrapServers: 'a:1', topic: 't', auth: 'plain' })).toThrow(/which needs secret$/)
+    expect(() => OutboxDestination.kafka({ bootstrapServers: 'a:1', topic: 't', auth: 'plain' })).toThrow(
+      /which requires secret$/,
+    )
     const stack = otherStack()
     const hook = OutboxDestination.fromSettings({ type: 'webhook', url, secretEnv: 'KEY' })
     expect(() => new OutboxRelay(stack, 'Outbox', propsOf(stack, { destinations: { hook } }))).toThrow(

@@ -156,7 +156,7 @@ async function runBatches(run: Run, actor: string, reason: string): Promise<bool
   } catch (error) {
     if (error instanceof SqlError && error.kind === 'ambiguous') {
       progress.unresolved = request
-      terminal.err(`outbox: one more batch may have run; if so, the audit log has a row with request ${request}\n`)
+      terminal.err(`outbox: one more batch may have run. To confirm, search the audit log for request ${request}\n`)
     }
     throw error
   } finally {

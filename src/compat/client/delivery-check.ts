@@ -97,12 +97,15 @@ function validateOptions({ destinations, routes = [], default: fallback }: Deliv
   for (const [name, { type }] of Object.entries(destinations ?? {})) {
     if (Object.hasOwn(MESSAGE_LIMITS, type)) continue
     const setting = `destinations.${name}.type`
-    throw new ConfigurationError(setting, `${setting} is "${type}"; allowed: ${Object.keys(MESSAGE_LIMITS).join(', ')}`)
+    throw new ConfigurationError(
+      setting,
+      `${setting} is "${type}", but must be one of: ${Object.keys(MESSAGE_LIMITS).join(', ')}`,
+    )
   }
 }
 
 function unknownDestination(field: string, name: string, destinations: Destinations): string {
-  return `${field} is "${name}", which is not configured; allowed: ${Object.keys(destinations).join(', ')}`
+  return `${field} is "${name}", which is not configured. Configured destinations: ${Object.keys(destinations).join(', ')}`
 }
 
 function globPattern(glob: string): RegExp {

@@ -37,6 +37,9 @@ export const debezium = defineKind({
   target: ({ topic }) => debeziumTarget(topic),
   advise: (code) =>
     code === 'DebeziumFeedRefused'
-      ? { kind: 'configuration', advice: 'correct the setting mentioned in the error, or run the migration to restore the feed' }
+      ? {
+          kind: 'configuration',
+          advice: 'correct the setting mentioned in the error, or run the migration to restore the debezium_feed table',
+        }
       : undefined,
 })

@@ -7,7 +7,10 @@ import { type CommonOptions, commonOptionsOf } from '../shared/kind.js'
 const exactEventType = z
   .string()
   .regex(/^[^*?]+$/, 'must be an exact event type, without the wildcards "*" and "?"')
-  .refine((type) => type !== CANARY_EVENT_TYPE, `must not be ${CANARY_EVENT_TYPE}, because the canary requires the main source`)
+  .refine(
+    (type) => type !== CANARY_EVENT_TYPE,
+    `must not be ${CANARY_EVENT_TYPE}, because canary events must use the top-level source`,
+  )
 
 /** Rejects `__proto__` before zod silently drops it, which would send that type with the main source. */
 function rejectProtoKey(value: unknown, context: z.RefinementCtx): unknown {

@@ -16,7 +16,7 @@ export async function loadClient(nodeVersion = process.versions.node): Promise<K
   if (!((major === 22 && minor >= 22) || (major === 24 && minor >= 6) || major > 24)) {
     throw new ConfigurationError(
       'node',
-      `A Kafka destination needs Node.js 22.22, or 24.6 or later. This is Node.js ${nodeVersion}`,
+      `A Kafka destination requires Node.js 22 (22.22 or later) or Node.js 24.6 or later, but found ${nodeVersion}`,
     )
   }
   const client = await import('@platformatic/kafka').catch(explainMissingPackage('A Kafka destination', PACKAGE))
@@ -30,7 +30,7 @@ export function checkClientVersion(version = 'unknown'): void {
   if (major === 2 && minor >= 15) return
   throw new ConfigurationError(
     PACKAGE,
-    `A Kafka destination needs @platformatic/kafka 2.15 or a later 2.x, but found ${version}: npm install ${PACKAGE}`,
+    `A Kafka destination requires @platformatic/kafka 2.x (2.15 or later), but found ${version}. Run npm install ${PACKAGE}`,
   )
 }
 

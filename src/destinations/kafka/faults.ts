@@ -40,7 +40,7 @@ export function partitionFault(errorName: string, partition: number): PublishAns
 /** Returns a fault for an unsent request. It makes all relays back off because they share the quota. */
 export function throttled(throttleMs: number): DestinationFault {
   const retryAfterMs = Math.min(Math.ceil(throttleMs), MAX_RETRY_AFTER_MS)
-  const reason = `the broker's quota is exceeded, so the relay waits ${Math.ceil(retryAfterMs / 1000)} s`
+  const reason = `the broker's quota was exceeded, so the relay will wait ${Math.ceil(retryAfterMs / 1000)} s`
   return { kind: 'destination-fault', fault: 'busy', code: RETRY_AFTER, reason, retryAfterMs }
 }
 

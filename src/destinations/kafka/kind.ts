@@ -45,16 +45,18 @@ export type KafkaDestination = Readonly<z.output<typeof schema>>
 const ADVICE = {
   KafkaUnavailable: {
     kind: 'other',
-    advice: "check that the relay can reach every broker's advertised address, and that tls and auth match the port",
+    advice:
+      "check that the relay can reach every broker's advertised address, and that the tls and auth settings match the broker's listener",
     ifOthersAccepted: "restore the leader broker for these events' partitions, or make its advertised address reachable",
   },
   KafkaTlsFailed: {
     kind: 'configuration',
-    advice: 'check that tls matches the port and that the certificates are valid. For a private CA, set "ca" in the secret',
+    advice:
+      'check that the tls setting matches the broker listener and that the certificates are valid. For a private CA, set "ca" in the secret',
   },
   KafkaAuthenticationFailed: {
     kind: 'permission',
-    advice: "check auth and the destination's secret. For IAM, grant kafka-cluster:Connect to the relay's role",
+    advice: "check the auth setting and the destination's secret. For IAM, grant kafka-cluster:Connect to the relay's role",
   },
   KafkaAuthorizationFailed: {
     kind: 'permission',
@@ -63,7 +65,10 @@ const ADVICE = {
   },
   KafkaTopicNotFound: { kind: 'not-found', advice: "create the topic, or correct the destination's topic" },
   KafkaNoLeader: { kind: 'other', advice: 'check for offline partitions if the error persists after a leader election' },
-  KafkaNotEnoughReplicas: { kind: 'other', advice: 'restore the brokers until the topic has min.insync.replicas in sync' },
+  KafkaNotEnoughReplicas: {
+    kind: 'other',
+    advice: 'restore the brokers until the number of in-sync replicas reaches min.insync.replicas',
+  },
   KafkaRecordTooLarge: { kind: 'configuration', advice: "raise the topic's max.message.bytes" },
   KafkaInvalidRecord: {
     kind: 'configuration',
@@ -126,13 +131,13 @@ function findAuthProblem({
   tls,
   bootstrapServers,
 }: KafkaDestination): string | undefined {
-  if (auth === 'iam' && clusterArn === undefined) return 'has auth "iam", which needs clusterArn'
-  if (auth !== 'iam' && clusterArn !== undefined) return 'has clusterArn, which applies only with auth "iam"'
+  if (auth === 'iam' && clusterArn === undefined) return 'requires clusterArn when auth is "iam"'
+  if (auth !== 'iam' && clusterArn !== undefined) return 'supports clusterArn only when auth is "iam"'
   if (auth !== undefined && auth !== 'iam' && (secretArn ?? secretEnv) === undefined) {
-    return `has auth "${auth}", which needs secretArn or secretEnv`
+    return `sets auth to "${auth}", which requires secretArn or secretEnv`
   }
   if ((auth === 'iam' || auth === 'plain') && tls === false && !isLocal(bootstrapServers)) {
-    return `has auth "${auth}" and tls false, which would send the credentials unencrypted. Remove tls`
+    return `sets auth to "${auth}" and tls to false, which would send the credentials unencrypted. Remove tls`
   }
   return undefined
 }

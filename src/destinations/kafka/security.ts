@@ -57,7 +57,7 @@ function passwordLogin(
     return undefined
   }
   if (username === undefined || password === undefined) {
-    throw new SecretError('SecretInvalid', `auth "${auth}" needs a secret with the strings "username" and "password"`)
+    throw new SecretError('SecretInvalid', `the secret must contain "username" and "password" strings when auth is "${auth}"`)
   }
   return { mechanism: MECHANISMS[auth], username, password }
 }

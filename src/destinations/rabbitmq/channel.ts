@@ -17,7 +17,10 @@ export class PublishChannel {
     channel.on('return', ({ properties }: Message) => this.#returnedIds.add(properties.messageId))
     channel.on('error', (error: Error) => (this.#closedBy = error))
     // Run before amqplib's listener, which fails pending confirmations in a way that's indistinguishable from a nack.
-    channel.prependListener('close', () => (this.#closedBy ??= new Error('the connection closed before the broker confirmed')))
+    channel.prependListener(
+      'close',
+      () => (this.#closedBy ??= new Error('the connection closed before the broker confirmed the messages')),
+    )
   }
 
   /** Publishes the entries and waits for confirmation. Throws if the channel closes. */

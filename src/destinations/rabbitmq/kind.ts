@@ -28,7 +28,7 @@ function explainUrl({ href, pathname, searchParams }: URL): string | undefined {
   if (href.includes('@')) return undefined
   const [parameter] = searchParams.keys()
   if (parameter !== undefined)
-    return `Remove all query parameters, including ${showName(parameter)}. Certificates belong in the secret`
+    return `Remove all query parameters, including ${showName(parameter)}. Store certificates in the secret`
   return pathname.lastIndexOf('/') > 0 ? 'Encode slashes in the virtual host name as %2F' : undefined
 }
 
@@ -38,14 +38,14 @@ const schema = z.strictObject({
     endpointUrl(
       ({ protocol, pathname, search, hash }) =>
         /^amqps?:$/.test(protocol) && /^(\/[^/@]*)?$/.test(pathname) && search + hash === '',
-      'must be amqps://<host>[:<port>][/<virtual host>], or the same with amqp://',
+      'must be amqps://<host>[:<port>][/<virtual host>] or the equivalent amqp:// URL',
       explainUrl,
     ),
     'The broker and its virtual host, without credentials: `amqps://host:5671/vhost`',
     'required',
   ),
   exchange: property(shortString, 'An existing exchange. `""` is the default exchange', 'required'),
-  routingKey: property(shortString, 'The routing key of every message', 'the event type'),
+  routingKey: property(shortString, 'The routing key to use for all messages', 'the event type'),
   mandatory: property(z.boolean(), 'If `false`, the broker drops unroutable messages and they count as delivered', 'true'),
   ...credentialProperties,
   ...networkProperties,
@@ -61,7 +61,8 @@ export type RabbitmqDestination = Readonly<z.output<typeof schema>>
 const ADVICE = {
   RabbitMQUnroutable: {
     kind: 'configuration',
-    advice: 'bind a queue to the exchange for this routing key, or set mandatory to false if the event needs no subscriber',
+    advice:
+      'bind a queue to the exchange for this routing key, or set mandatory to false if the event does not require a subscriber',
   },
   RabbitMQNack: { kind: 'throttling', advice: 'look for a bound queue that is full or has lost its quorum' },
   RabbitMQBlocked: { kind: 'throttling', advice: "clear the broker's memory or disk alarm" },

@@ -22,7 +22,7 @@ export function parseLogin(url: string, json: string, warn: Warn): Login {
     }
     throw new SecretError(
       'SecretInvalid',
-      'the secret needs "username" and "password". With amqps://, "cert" and "key" can replace both',
+      'the secret must contain "username" and "password". With amqps://, you can specify "cert" and "key" instead',
     )
   }
   const user = { username, password }

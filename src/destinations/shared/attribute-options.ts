@@ -9,7 +9,10 @@ const OWN_ATTRIBUTES = ['eventId', 'eventType', 'traceparent']
 const attributeName = z
   .string()
   .max(256)
-  .regex(/^[\w-]+(\.[\w-]+)*$/, 'must be letters, digits, "-" or "_", with single periods between them')
+  .regex(
+    /^[\w-]+(\.[\w-]+)*$/,
+    'must contain only letters, digits, "-", "_" and ".", with no leading, trailing or consecutive periods',
+  )
   .refine((name) => !/^(aws|amazon)\./i.test(name), 'must not begin with "AWS." or "Amazon.", which AWS reserves')
 
 /** Additional properties for SQS and SNS destinations. */

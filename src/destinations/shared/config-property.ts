@@ -56,7 +56,7 @@ export function checkKeyArn(path: string, config: { readonly keyArn?: unknown; r
   if (config.keyArn === undefined || config.create === undefined) return
   throw new ConfigurationError(
     `${path}.keyArn`,
-    `${path}.keyArn applies only to an existing resource, but ${path}.create makes a new one. Remove it`,
+    `${path}.keyArn applies only to an existing resource, so it cannot be used with ${path}.create. Remove keyArn`,
   )
 }
 

@@ -39,7 +39,7 @@ export function checkCredentials(config: CredentialSource, path: string): void {
     throw new ConfigurationError(path, `${path} has both secretArn and secretEnv. Remove one of them`)
   }
   if (config.keyArn !== undefined && config.secretArn === undefined) {
-    throw new ConfigurationError(`${path}.keyArn`, `${path}.keyArn applies only together with ${path}.secretArn. Remove it`)
+    throw new ConfigurationError(`${path}.keyArn`, `${path}.keyArn can only be used with ${path}.secretArn. Remove keyArn`)
   }
 }
 

@@ -8,7 +8,7 @@ const NOT_ONE_LINE = /[\p{Cc}\p{Surrogate}\uFFFE\uFFFF]/u
 
 const SOURCE_FORMS =
   'must be one of {"header": "<name>"}, {"column": "<name>"} or {"value": "<text>"}. ' +
-  `The columns are ${headerColumns.join(', ')}`
+  `Supported columns: ${headerColumns.join(', ')}`
 
 /** Validates where the value of a header comes from. */
 export const headerSourceSchema: z.ZodType<HeaderSource, HeaderSource> = z.union(
@@ -52,7 +52,7 @@ export function headersProperty({ term, name, maxCount, whyMaxCount = '', ignore
       context.addIssue({
         code: 'custom',
         path: [repeated],
-        message: `must not repeat a name, since ${term} are case-insensitive`,
+        message: `must not duplicate another name because ${term} are case-insensitive`,
       })
   })
   const doc = `Additional ${term}, each mapped from [a header, a column or a constant](messages.md#map-headers)`

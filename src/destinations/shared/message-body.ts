@@ -47,7 +47,7 @@ function decodeBinary(payload: string): Buffer | Refusal {
   // Node.js silently skips invalid characters, so re-encode the bytes to verify that nothing was lost.
   const canonical = bytes.toString('base64')
   if (text === canonical || text === canonical.replace(PADDING, '')) return bytes
-  return invalidBinary('the payload\'s "base64" is not valid base64 with the alphabet A-Z, a-z, 0-9, "+" and "/"')
+  return invalidBinary('the payload\'s "base64" property is not valid base64 (A-Z, a-z, 0-9, "+" and "/")')
 }
 
 function invalidBinary(problem: string): Refusal {

@@ -84,7 +84,7 @@ function checkLagThreshold(path: string, create: z.output<typeof configSchema>['
   if (create?.lagThresholdSeconds === undefined || create.lagThresholdSeconds < retentionSeconds) return
   throw new ConfigurationError(
     path,
-    `${path} is ${create.lagThresholdSeconds}, but must be less than the retention of ${retentionSeconds} s, or the alarm can never fire`,
+    `${path} is ${create.lagThresholdSeconds}, but must be less than the retention period (${retentionSeconds} s). Otherwise, the alarm can never fire`,
   )
 }
 

@@ -21,7 +21,7 @@ export const GONE = 'Webhook410'
  * Standard Webhooks recommends disabling an endpoint after a 410. The maximum backoff approximates that without losing events.
  */
 export function goneFault(): DestinationFault {
-  const reason = 'the endpoint responded with 410 Gone, so the relay waits an hour'
+  const reason = 'the endpoint responded with 410 Gone, so the relay will retry in one hour'
   return { kind: 'destination-fault', fault: 'busy', code: GONE, reason, retryAfterMs: MAX_RETRY_AFTER_MS }
 }
 
@@ -34,7 +34,7 @@ export function classifyReply(reply: Reply, webhookId: string, nowMs: number): P
   const reason = `the endpoint responded with ${status} ${STATUS_CODES[status] ?? ''}`.trimEnd()
   const retryAfterMs = parseRetryAfter(reply, nowMs)
   if (retryAfterMs !== undefined) {
-    const waiting = `${reason} and Retry-After, so the relay waits ${Math.ceil(retryAfterMs / 1000)} s`
+    const waiting = `${reason} and a Retry-After header, so the relay will wait ${Math.ceil(retryAfterMs / 1000)} s`
     // Honor Retry-After with any error status because some endpoints throttle with 403.
     return { kind: 'destination-fault', fault: 'busy', code: RETRY_AFTER, reason: waiting, retryAfterMs }
   }

@@ -33,7 +33,7 @@ const headerName = z
 const schema = z.strictObject({
   type: property(z.literal('webhook'), 'An HTTP endpoint', 'required'),
   url: property(
-    endpointUrl(({ protocol }) => /^https?:$/.test(protocol), 'must be an https:// URL, or an http:// URL'),
+    endpointUrl(({ protocol }) => /^https?:$/.test(protocol), 'must be an https:// or http:// URL'),
     'The URL that receives a POST for each event. It must be HTTPS, except on localhost or with `allowHttp`',
     'required',
   ),
@@ -96,7 +96,7 @@ const ADVICE: readonly (readonly [code: RegExp, kind: ErrorAdvice['kind'], advic
   [
     /^Webhook40[13]$/,
     'permission',
-    'check that the relay and the endpoint have the same secret, and that their clocks agree',
+    'check that the relay and the endpoint have the same secret, and that their clocks are synchronized',
     FIX_ENDPOINT,
   ],
   [
@@ -128,7 +128,7 @@ const ADVICE: readonly (readonly [code: RegExp, kind: ErrorAdvice['kind'], advic
   [
     /^WebhookUnavailable$/,
     'other',
-    'check that the endpoint is running, and that the relay can reach it. Behind a proxy, set useEnvProxy',
+    'check that the endpoint is running, and that the relay can reach it. If the relay is behind a proxy, set useEnvProxy',
     FIX_HANG,
   ],
 ]

@@ -51,7 +51,7 @@ export function planResources(destinations: StackConfig['destinations'], endpoin
     if (config.type === 'eventbridgev2')
       refuse(
         `destinations.${name}`,
-        'has type "eventbridgev2", but the local stack does not support Custom Event Buses. In a copy of the file, use ' +
+        'has type "eventbridgev2", but the local stack does not support Custom Event Buses. In a copy of the configuration file, use ' +
           '{ "type": "eventbridge", "create": {} }, which delivers the same envelope without ordering or deduplication',
       )
     const kind = kindOf(config)

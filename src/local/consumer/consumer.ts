@@ -84,7 +84,8 @@ export async function startLocalConsumer(options: LocalConsumerOptions): Promise
 function checkOptions(options: LocalConsumerOptions): void {
   if (Object(options) !== options) refuse('options', `is ${show(options)}, but must be an object with name, from and handler`)
   warnOfUnknownOptions('startLocalConsumer', options, ['name', 'from', 'events', 'handler', 'maxReceiveCount', 'batchSize'])
-  if (typeof options.handler !== 'function') refuse('handler', `is of type ${typeof options.handler}, but must be a function`)
+  if (typeof options.handler !== 'function')
+    refuse('handler', `must be a function, not a value of type ${typeof options.handler}`)
   const { batchSize = 1 } = options
   if (!(Number.isInteger(batchSize) && batchSize >= 1 && batchSize <= 10))
     refuse('batchSize', `is ${show(batchSize)}, but must be an integer from 1 to 10`)

@@ -66,7 +66,7 @@ function setFaults(stack: ControlledStack, request: ServiceRequest): ServiceResp
 
 async function invoke(stack: ControlledStack, name: string, request: ServiceRequest): Promise<ServiceResponse> {
   const handler = HANDLERS.find((one) => one === name)
-  if (handler === undefined) return refuse(400, `handler is "${name}"; allowed: ${HANDLERS.join(', ')}`)
+  if (handler === undefined) return refuse(400, `handler is "${name}", but must be one of: ${HANDLERS.join(', ')}`)
   const event = request.body.length === 0 ? {} : parse(request)
   if (event === undefined) return refuse(400, 'the body is not JSON; send the handler event as JSON, or omit the body')
   return json(200, await stack.invoke(handler, event))

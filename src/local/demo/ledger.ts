@@ -50,7 +50,7 @@ export function brokenPromises({ written, delivered, lost, outOfOrder, rolledBac
     delivered === written ? '' : `${written} events were written, but ${delivered} were delivered`,
     lost === 0 ? '' : `${lost} orders were never received`,
     outOfOrder === 0 ? '' : `${outOfOrder} orders were received after a later order from the same customer`,
-    rolledBack === 0 ? '' : `${rolledBack} orders were received although they were rolled back`,
+    rolledBack === 0 ? '' : `${rolledBack} orders were received even though they were rolled back`,
   ].filter((sentence) => sentence !== '')
 }
 

@@ -32,7 +32,10 @@ export async function startEndpoint(port: number, handle: (request: ServiceReque
       const inUse = error.code === 'EADDRINUSE'
       reject(
         inUse
-          ? new ConfigurationError('port', `port ${port} is in use: choose another with --port, or any free one with --port 0`)
+          ? new ConfigurationError(
+              'port',
+              `port ${port} is in use: specify a different port with --port, or use --port 0 to select a free port`,
+            )
           : error,
       )
     })

@@ -141,7 +141,8 @@ function strikes(state: ActiveRule, times = state.rule.times ?? Infinity): boole
 }
 
 function refusalOf(fault: Fault, service: ServiceName): ServiceFault | 'reset' {
-  if (fault.kind === 'error') return { name: fault.name, status: fault.status, message: fault.message ?? 'A fault rule says so.' }
+  if (fault.kind === 'error')
+    return { name: fault.name, status: fault.status, message: fault.message ?? 'This error was injected by a fault rule.' }
   if (fault.kind === 'throttle') return { ...THROTTLES[service], message: 'Rate exceeded' }
   if (fault.kind === 'resuming') {
     const message = 'The Aurora DB instance is resuming after being auto-paused. Please wait a few seconds and try again.'
@@ -152,7 +153,7 @@ function refusalOf(fault: Fault, service: ServiceName): ServiceFault | 'reset' {
 
 function decisionOf(fault: Fault): Decision | undefined {
   if (fault.kind === 'entry-error') {
-    const { code, senderFault, message = 'A fault rule says so.' } = fault
+    const { code, senderFault, message = 'This error was injected by a fault rule.' } = fault
     return { kind: 'error', code, senderFault, message }
   }
   if (fault.kind === 'entry-missing') return { kind: 'missing' }

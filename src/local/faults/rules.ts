@@ -52,7 +52,10 @@ const rule = z
       refuse(['fault', 'kind'], 'must not be "resuming" unless service is "rds-data"')
     if (service === 'sqs' || service === 'sns' || service === 'events') return
     if (ENTRY_FAULTS.includes(kind))
-      refuse(['fault', 'kind'], `must be one of error, throttle, latency, drop-reply, reset, resuming: ${service} has no entries`)
+      refuse(
+        ['fault', 'kind'],
+        `must be one of error, throttle, latency, drop-reply, reset, resuming because ${service} does not support per-message faults`,
+      )
     if (destination !== undefined) refuse(['destination'], `must be omitted because ${service} has no destinations`)
   })
 

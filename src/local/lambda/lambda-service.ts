@@ -11,7 +11,7 @@ export function createLambda(invoke: InvokeFunction): LocalService {
     handle: async (request) => {
       await Promise.resolve()
       if (request.headers['x-amz-invocation-type'] !== 'Event')
-        return refuse('InvalidParameterValueException', 400, 'the local stack supports only the invocation type Event')
+        return refuse('InvalidParameterValueException', 400, 'the local stack supports only the Event invocation type')
       const event = request.body.length === 0 ? {} : jsonOf(request)
       if (event === undefined) return refuse('InvalidRequestContentException', 400, 'the payload is no JSON object')
       // The path contains either a function name or an ARN.

@@ -26,7 +26,7 @@ export async function findMysqld(identity?: Identity): Promise<string> {
   }
   throw new OutboxError(
     'MysqlMissing',
-    'there is no mysqld on the PATH: install MySQL 8.0.31 or later, or connect outbox local to a running server with --mysql-url mysql://user:password@host:port',
+    'mysqld was not found on the PATH: install MySQL 8.0.31 or later, or connect outbox local to a running server with --mysql-url mysql://user:password@host:port',
   )
 }
 

@@ -51,7 +51,7 @@ export function existingMysql(address: string): LocalDatabaseServer {
   if (url?.protocol !== 'mysql:' || url.hostname === '' || url.username === '')
     throw new ConfigurationError(
       'mysqlUrl',
-      `--mysql-url is ${showInvalidUrl(address)}; allowed: mysql://user:password@host:port`,
+      `--mysql-url is ${showInvalidUrl(address)}, but must have the format mysql://user:password@host:port`,
     )
   const cannot = () =>
     Promise.reject(new OutboxError('DatabaseFailed', `the server at ${url.host} is external, so the local stack cannot stop it`))

@@ -20,7 +20,7 @@ export interface RemoteSecrets {
 export function createRemoteSecrets(endpoint: string): RemoteSecrets {
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {
     const allowed = 'a URL, such as http://127.0.0.1:4600'
-    throw new ConfigurationError('secretsEndpoint', `secretsEndpoint is ${showInvalidUrl(endpoint)}; allowed: ${allowed}`)
+    throw new ConfigurationError('secretsEndpoint', `secretsEndpoint is ${showInvalidUrl(endpoint)}, but must be ${allowed}`)
   }
   const { AWS_REGION: region = REGION, AWS_ACCESS_KEY_ID: accessKeyId } = process.env
   const any = { accessKeyId: 'local', secretAccessKey: 'local' }

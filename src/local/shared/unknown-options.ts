@@ -3,5 +3,8 @@ export function warnOfUnknownOptions(functionName: string, options: unknown, kno
   const given = typeof options === 'string' ? { [options]: true } : (options ?? {})
   for (const [name, value] of Object.entries(given))
     if (value !== undefined && !known.includes(name))
-      process.emitWarning(`${functionName} ignores "${name}". Its options are { ${known.join(', ')} }`, 'OutboxWarning')
+      process.emitWarning(
+        `${functionName} ignores the unknown option "${name}". Supported options: { ${known.join(', ')} }`,
+        'OutboxWarning',
+      )
 }

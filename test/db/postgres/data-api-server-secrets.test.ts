@@ -75,6 +75,6 @@ describe('the Data API with the secrets of another Secrets Manager', () => {
   })
 
   it('rejects an endpoint that is not a URL with a one-line error', () => {
-    expect(() => createRemoteSecrets('localhost:4600')).toThrow('secretsEndpoint is "localhost:4600"; allowed: a URL')
+    expect(() => createRemoteSecrets('localhost:4600')).toThrow('secretsEndpoint is "localhost:4600", but must be a URL')
   })
 })

@@ -65,5 +65,5 @@ it("the demo's ledger detects each kind of violation", async () => {
   expect((await read()).broken).toEqual(['1 orders were received after a later order from the same customer'])
 
   await receive(6)
-  expect((await read()).broken).toContain('1 orders were received although they were rolled back')
+  expect((await read()).broken).toContain('1 orders were received even though they were rolled back')
 })

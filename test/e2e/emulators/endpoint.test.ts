@@ -52,7 +52,7 @@ describe('the local AWS endpoint', () => {
   it('reports a port that is in use with a one-line error', async () => {
     const second = startEndpoint(services.endpoint.port, () => Promise.resolve('cut'))
     await expect(second).rejects.toThrow(
-      `port ${services.endpoint.port} is in use: choose another with --port, or any free one with --port 0`,
+      `port ${services.endpoint.port} is in use: specify a different port with --port, or use --port 0 to select a free port`,
     )
   })
 })

@@ -112,7 +112,7 @@ export async function terraformDriftSteps(site: Site, signal: AbortSignal): Prom
       name: 'the migration refuses a destination that the plan cannot check',
       async check() {
         const kafka = { type: 'kafka', bootstrapServers: '127.0.0.1:1', topic: 'orders', auth: 'iam' }
-        const reason = 'which needs clusterArn'
+        const reason = 'requires clusterArn'
         await terraform.applyFails({ ...stored, destinations: { orders: ordersQueue, kafka }, routes: [] }, reason)
         return reason
       },

@@ -23,7 +23,7 @@ describe('an invalid destination', () => {
     [{ ...webhook, url: 'http://example.com/private' }, 'url must be an https:// URL'],
     [{ ...webhook, url: 'http://127.0.0.1.example.com?private' }, 'url must be an https:// URL'],
     [{ ...webhook, url: 'http://orders:8080/private', allowHttp: false }, 'Set allowHttp to true'],
-    [{ ...webhook, url: 'ftp://orders/private', allowHttp: true }, 'url must be an https:// URL'],
+    [{ ...webhook, url: 'ftp://orders/private', allowHttp: true }, 'url must be an https:// or http:// URL'],
     [{ ...webhook, url: 'example.com/private' }, 'Seen: "example.com/***"'],
     [{ ...webhook, secretEnv: 'whsec_private' }, 'secretEnv must be the name of an environment variable'],
     [{ ...webhook, secretArn, secretEnv: 'A' }, 'has both secretArn and secretEnv'],

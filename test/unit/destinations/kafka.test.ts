@@ -23,9 +23,9 @@ describe("a Kafka destination's configuration", () => {
       (bootstrapServers) => [{ bootstrapServers }, '<host>:<port>'] as const,
     ),
     [{ topic: 'a b' }, '1 to 249'],
-    [{ auth: 'iam' }, 'needs clusterArn'],
-    [{ clusterArn }, 'applies only with auth'],
-    [{ auth: 'scram-sha-512' }, 'needs secretArn or secretEnv'],
+    [{ auth: 'iam' }, 'requires clusterArn'],
+    [{ clusterArn }, 'supports clusterArn only when auth'],
+    [{ auth: 'scram-sha-512' }, 'requires secretArn or secretEnv'],
     [{ auth: 'plain', secretEnv: 'LOGIN', tls: false }, 'unencrypted'],
     [{ auth: 'iam', clusterArn, tls: false }, 'unencrypted'],
   ])('refuses %j', (changes, message) => {
@@ -60,7 +60,7 @@ describe('the Kafka publisher', () => {
       expect(await loadClient(version).catch(clientFault)).toMatchObject({
         fault: 'busy',
         code: 'KafkaClientMissing',
-        reason: `A Kafka destination needs Node.js 22.22, or 24.6 or later. This is Node.js ${version}`,
+        reason: `A Kafka destination requires Node.js 22 (22.22 or later) or Node.js 24.6 or later, but found ${version}`,
       })
     },
   )

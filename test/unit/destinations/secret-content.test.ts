@@ -73,7 +73,7 @@ it.each<[Kind, string, object]>([
 
 it.each<[Kind, string, object]>([
   ['amqp', 'With amqps://', { cert, key }],
-  ['amqps', 'needs "username" and "password"', { username: 'hunter2', cert, key }],
+  ['amqps', 'must contain "username" and "password"', { username: 'hunter2', cert, key }],
   [
     'https',
     'unknown property "X-Api-Key". Allowed properties: "signingSecret", "authorization", "headers"',

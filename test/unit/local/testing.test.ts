@@ -55,6 +55,6 @@ test('sqsEvent says what is wrong with its events, and warns of the options that
   onTestFinished(() => warn.mockRestore())
   for (const options of [{ fifo: true }, 'fifo', { order: 'fifo' }, undefined])
     expect(sqsEvent([event], options as never).Records).toHaveLength(1)
-  const warning = ['sqsEvent ignores "fifo". Its options are { order }', 'OutboxWarning']
+  const warning = ['sqsEvent ignores the unknown option "fifo". Supported options: { order }', 'OutboxWarning']
   expect(warn.mock.calls).toEqual([warning, warning])
 })

@@ -16,6 +16,6 @@ describe.each([
     ['mysql://127.0.0.1:3306', '"mysql://127.0.0.1:3306"'],
     ['localhost:4600', '"localhost:4600"'],
   ])('reports %s as %s', (value, shown) => {
-    expect(() => open(value)).toThrow(`${option} is ${shown}; allowed: `)
+    expect(() => open(value)).toThrow(`${option} is ${shown}, but must `)
   })
 })
