@@ -117,7 +117,7 @@ const changes: Readonly<Record<string, Change>> = {
     to: { schema: 'staging' },
     refused: {
       reason:
-        /database user "t\d+shop_outbox_relay" belongs to the outbox ".*outbox" .* set installation to a name that no other/,
+        /database user "t\d+shop_outbox_relay" belongs to the outbox ".*outbox" .* set installation to a name that is unique/,
       advised: { schema: 'staging', installation: `${FIRST}_b`, target: 'another queue' },
     },
   },

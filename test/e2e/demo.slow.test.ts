@@ -143,7 +143,7 @@ describe('the local stack', () => {
       const { code, out } = await command.ended
       expect(code).toBe(0)
       await expectNothingLeft(processes)
-      const endpoint = /ready at (http:\S+)\. Ctrl-C stops it/.exec(out)?.[1] ?? 'none'
+      const endpoint = /ready at (http:\S+)\. Press Ctrl-C to stop it/.exec(out)?.[1] ?? 'none'
       expect(out).toContain(`\nexport AWS_ENDPOINT_URL=${endpoint}\n`)
       expect(out).toMatch(/^export DATABASE_URL=postgres:.+$/m)
       expect(out).toMatch(/^ {2}queue fifo +http.*\.fifo$/m)

@@ -217,13 +217,16 @@ describe('an operator of the profile on-demand', () => {
     environment['OUTBOX_RELAY_FUNCTION'] = name
     expect(await rig.run('resume', 'queue', ...reason)).toMatchObject({
       code: 0,
-      err: `outbox: the relay was not invoked: ${cause}. Due events and alarm updates will wait for its next run, for up to 24 hours, unless you invoke the relay function\n`,
+      err: `outbox: the relay was not invoked: ${cause}. Due events and alarm updates will wait for its next run, for up to 24 hours. To avoid the delay, invoke the relay function\n`,
     })
   })
 
   test.each([
     ['', ''],
-    ['nobody', expect.stringMatching(/^outbox: the relay was not invoked: .* wait for its next run, unless you invoke/)],
+    [
+      'nobody',
+      expect.stringMatching(/^outbox: the relay was not invoked: .* wait for its next run\. To avoid the delay, invoke/),
+    ],
   ])('without a recorded profile, is told of a missed ring only if a function is named: "%s"', async (name, err: unknown) => {
     await forget()
     environment['OUTBOX_RELAY_FUNCTION'] = name

@@ -17,7 +17,7 @@ export const actionCommands: readonly ActionCommand[] = [
   {
     action: 'send',
     ...eventActions.send,
-    examples: [[`outbox send --id ${id} --reason "the customer waits"`, 'send a scheduled event early']],
+    examples: [[`outbox send --id ${id} --reason "customer request"`, 'send a scheduled event early']],
   },
   {
     action: 'redrive',
@@ -45,7 +45,7 @@ export const actionCommands: readonly ActionCommand[] = [
     ...eventActions.discard,
     examples: [
       ['outbox discard --type OrderPaid --written-from 3h --written-until 2h --dry-run', 'count events in a time range'],
-      [`outbox discard --id ${id} --status failed --reason invalid`, 'discard it only where it failed'],
+      [`outbox discard --id ${id} --status failed --reason invalid`, 'discard only its failed deliveries'],
     ],
   },
   {

@@ -19,7 +19,9 @@ export function consoleCommand({ terminal }: CommandContext): Command {
   const command = new Command('console')
     .description('Open the web console: backlog, problems, event history and audit log. Runs until Ctrl-C.')
     .addOption(
-      new Option('--open <page>', 'page to open, as given by "Copy command"').argParser(page).default('', 'the overview'),
+      new Option('--open <page>', 'page to open; use "Copy command" in the console to get this value')
+        .argParser(page)
+        .default('', 'the overview'),
     )
     .option('--write', 'allow actions such as retry and discard (default: read-only)')
     .addOption(

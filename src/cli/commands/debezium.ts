@@ -18,7 +18,7 @@ export function debeziumCommand({ terminal }: CommandContext): Command {
   const command = new Command('debezium')
     .description('Print the Debezium connector configuration for this outbox without making changes.')
     .option('--config <file...>', 'configuration file; required if a destination uses mapped headers, bytes or tombstones')
-    .option('--sql', 'print the SQL that prepares the database for the connector instead')
+    .option('--sql', 'print the database setup SQL instead of the configuration')
   return addConnectionOptions(command, 60)
     .addHelpText(
       'after',

@@ -34,7 +34,7 @@ export function demoCommand({ terminal, finish }: CommandContext): Command {
       .addHelpText(
         'after',
         examples([
-          ['outbox demo', 'about 35 seconds'],
+          ['outbox demo', 'run the demo (about 35 seconds)'],
           ['outbox demo --json', 'print only the totals on stdout; exit code 1 if an order was lost'],
         ]),
       )

@@ -42,7 +42,7 @@ export function eraseCommand(context: CommandContext): Command {
     .description('Permanently delete events from this outbox, regardless of status. Use this to erase personal data.')
     .option('--id <id...>', 'events with these IDs (up to 100)')
     .option('--aggregate <id>', 'events for this aggregate, e.g. a customer')
-    .option('--aggregate-type <type>', 'only if the aggregate has this type')
+    .option('--aggregate-type <type>', 'limit --aggregate to this aggregate type')
     .option('--key <key>', 'events with this ordering key')
     .option(
       '--containing <text>',
@@ -153,7 +153,7 @@ async function erase(
   if (done) return
   const cause =
     waiting > 0
-      ? `still waiting for ${waiting} in flight or in an open transaction`
+      ? `still waiting for ${countOf(waiting, 'event')} in flight or in an open transaction`
       : 'the search needs more time, or a service is still writing matching events'
   terminal.err(`outbox: the erasure is unfinished after ${options.maxSeconds} s (--max-seconds): ${cause}. Run it again\n`)
 }

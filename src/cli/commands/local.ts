@@ -32,7 +32,7 @@ export function localCommand({ terminal, finish }: CommandContext): Command {
   return new Command('local')
     .description('Start a local stack: PostgreSQL or MySQL, RDS Data API, SQS, SNS, EventBridge and relays. Runs until Ctrl-C.')
     .usage('[options] [-- command...]')
-    .argument('[command...]', 'command to run with the environment variables for the stack, which stops when the command exits')
+    .argument('[command...]', 'command to run against the stack; the stack stops when the command exits')
     .addOption(
       new Option('--port <number>', 'port to listen on; 0 picks a free one (default: 4566; with a command: 0)').argParser(
         integerBetween(0, 65_535),
@@ -48,7 +48,7 @@ export function localCommand({ terminal, finish }: CommandContext): Command {
     .option('--mysql-url <url>', 'use a running MySQL server: mysql://user:password@host:port')
     .option('--data <directory>', 'keep the database here across restarts (default: a temporary directory, removed at exit)')
     .option('--resource-arn <arn>', 'cluster ARN that the local Data API accepts (default: a built-in one)')
-    .option('--secrets-endpoint <url>', 'Secrets Manager endpoint for secrets that this stack does not have')
+    .option('--secrets-endpoint <url>', 'fallback Secrets Manager endpoint for secrets not found in the local stack')
     .option('--detach', 'keep running after the parent process exits')
     .option('--verbose', 'show all logs and metrics, not only deliveries, warnings and errors')
     .option(...jsonFlag)
@@ -59,7 +59,7 @@ export function localCommand({ terminal, finish }: CommandContext): Command {
         ['outbox local -- npm test', 'run your tests against the stack on a free port'],
         ['outbox local --port 0 --json', 'use a free port and print one JSON line when ready'],
         ['outbox local --data ./outbox-data', 'keep the events across restarts'],
-        ['outbox local --engine mysql', 'on MySQL'],
+        ['outbox local --engine mysql', 'use MySQL instead of PostgreSQL'],
         ['outbox local --config outbox.json', 'use the destinations and routes that you deploy'],
       ]),
     )
@@ -157,7 +157,7 @@ export function runCommand(
     }
     stop.addEventListener('abort', end, { once: true })
     child.once('error', ({ message }) =>
-      reject(new ConfigurationError('command', `the command cannot be started: ${message}. Seen: ${program}`)),
+      reject(new ConfigurationError('command', `could not start the command: ${message}. Seen: ${program}`)),
     )
     child.once('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal ?? 'SIGTERM']))
   })

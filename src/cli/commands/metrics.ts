@@ -29,7 +29,7 @@ export function metricsCommand({ terminal }: CommandContext): Command {
     .addHelpText(
       'after',
       examples([
-        ['outbox metrics', 'at http://127.0.0.1:9464/metrics'],
+        ['outbox metrics', 'serve metrics at http://127.0.0.1:9464/metrics'],
         ['outbox metrics --once', 'print the metrics and exit'],
       ]),
     )

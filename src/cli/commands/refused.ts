@@ -158,7 +158,7 @@ async function show({ terminal, finish, database, connection, options, filter, r
 async function send(selection: Selection, correction: Correction, audit: Audit | null): Promise<void> {
   const { terminal, finish, database, connection, options, rows } = selection
   if (options.payloadFile !== undefined && rows.length > 1) {
-    terminal.err(`outbox: --payload-file gives all ${rows.length} rows the same payload; use --row to select one\n`)
+    terminal.err(`outbox: --payload-file applies the same payload to all ${rows.length} rows; use --row to select one\n`)
   }
   const { sent, stillRefused } = await withProgress(terminal, 'sending', () =>
     sendRefusedRows(database, connection.schema, { rows, correction }, audit),

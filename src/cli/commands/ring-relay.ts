@@ -38,7 +38,7 @@ export function createRingRelay(connection: Connection, terminal: Terminal): () 
     if (reason !== null && reason !== lastReason) {
       const limit = schedule ? `, for up to ${formatAge(schedule.tickSeconds)}` : ''
       terminal.err(
-        `outbox: the relay was not invoked: ${printable(reason)}. Due events and alarm updates will wait for its next run${limit}, unless you invoke the relay function\n`,
+        `outbox: the relay was not invoked: ${printable(reason)}. Due events and alarm updates will wait for its next run${limit}. To avoid the delay, invoke the relay function\n`,
       )
     }
     lastReason = reason

@@ -26,7 +26,7 @@ export function addCorrectionOptions(command: Command): Command {
     .option('--payload-file <file>', 'send: read the payload from this file')
     .option('--unquote', 'send: decode a payload that was encoded as JSON twice')
     .option('--wrap <field>', 'send: wrap the payload in an object under this field; non-JSON text becomes a string')
-    .option('--new-id', 'send: generate a new event ID, for when another event has the same ID')
+    .option('--new-id', 'send: generate a new event ID to resolve a conflict with an existing event')
 }
 
 /**
@@ -41,7 +41,7 @@ export function readCorrection({ set = [], unset = [], payloadFile, unquote, wra
   if (repeated !== undefined) {
     throw new ConfigurationError(
       '--set',
-      `${repeated[0]} is corrected twice. Specify it only once, using --set, --unset or --payload-file`,
+      `${repeated[0]} has more than one new value. Specify only one, using --set, --unset or --payload-file`,
     )
   }
   return { values: Object.fromEntries(assignments), unquote, wrap, newId }

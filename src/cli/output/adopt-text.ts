@@ -93,12 +93,12 @@ export function dryRunLines(report: DryRun): readonly string[] {
     excluded > 0 && `--where excludes ${countOf(excluded, 'other row')}.`,
     checked > 0 &&
       (sent === null
-        ? 'The rows to send could not be counted because an expression fails on too many rows.'
+        ? 'Could not count the rows to send because an expression fails on too many rows.'
         : `${countOf(sent, 'row')} would be sent.`),
     scheduled > 0 && `${countOf(scheduled, 'row')} would be scheduled because available_at is in the future.`,
     withoutKey > 0 &&
       `${countOf(withoutKey, 'scheduled row')} would be sent without an ordering key, so order is not guaranteed.`,
-    skipped > 0 && `${countOf(skipped, 'row')} would be skipped for duplicating a stored event or an earlier row.`,
+    skipped > 0 && `${countOf(skipped, 'row')} would be skipped (same as a stored event or an earlier row).`,
   ]
   const problemLines = problems.map(({ reason, rows: count, exampleId }) => {
     const which = count === null ? 'some rows' : countOf(count, 'row')

@@ -29,7 +29,7 @@ function describePeriod({ fromMs, untilMs, writtenFromMs, writtenUntilMs }: Even
 /** Shows how the time flags were interpreted, if any were specified. */
 export function periodHints(filter: EventFilter): string[] {
   const period = describePeriod(filter)
-  return period === '' ? [] : [`this covers events ${period}`]
+  return period === '' ? [] : [`the filter matches events ${period}`]
 }
 
 /** Warns if --written-until is in the future, which often means that a local time was interpreted as UTC. */

@@ -20,7 +20,7 @@ export function readyText(
   ] as const
   const width = Math.max(...resources.map(([name]) => name.length))
   return [
-    `The local stack is ready at ${stack.endpoint}. ${detached ? `kill ${stack.pid}` : 'Ctrl-C'} stops it.`,
+    `The local stack is ready at ${stack.endpoint}. ${detached ? `Run kill ${stack.pid}` : 'Press Ctrl-C'} to stop it.`,
     '',
     ...resources.map(([name, where]) => `  ${name.padEnd(width)}  ${where}`),
     '',

@@ -204,6 +204,6 @@ function Matches({ preview }: { readonly preview: Preview }): JSX.Element {
 }
 
 function progressText({ erased, undelivered, waiting }: ErasureProgress): string {
-  const waits = waiting === 0 ? '' : ` Waiting for ${numberText(waiting)} in flight or in an open transaction.`
+  const waits = waiting === 0 ? '' : ` Waiting for ${countText(waiting, 'event')} in flight or in an open transaction.`
   return `${countText(erased, 'event')} erased, ${numberText(undelivered)} of them never delivered.${waits}`
 }

@@ -12,7 +12,7 @@ export interface Headline {
 /** Summarizes the health of the outbox in one sentence. It reports health only if the checks have run. */
 export function headlineOf(now: Overview | null, error: string | null): Headline {
   if (error !== null) return { tone: 'unknown', text: 'The outbox could not be read', more: '' }
-  if (now === null) return { tone: 'unknown', text: 'Loading…', more: 'A paused cluster takes up to a minute to wake.' }
+  if (now === null) return { tone: 'unknown', text: 'Loading…', more: 'A paused cluster can take up to a minute to resume.' }
   const problems = now.checks.filter(({ ok }) => !ok)
   const needing = problems.filter(({ heals }) => heals !== true).length
   const healing = problems.length - needing

@@ -51,7 +51,7 @@ export function KeyPage({ destination, orderingKey }: { readonly destination: st
       {isLoaded && rows.length > 0 && <EventRows rows={rows} blockers={blockers} />}
       {pending.answer?.more === true && <p>More events are waiting behind these.</p>}
       <p class="after">
-        <a href={eventsAddress({ orderingKey }, 'any')}>This key at all destinations</a>
+        <a href={eventsAddress({ orderingKey }, 'any')}>View this key across all destinations</a>
       </p>
     </>
   )

@@ -14,7 +14,7 @@ export function Totals({ now: { destinations, throughputs } }: { readonly now: O
     // The delivery rate before an outage can't predict when the backlog will drain.
     return backlog?.paused && throughput.secondsLeft !== 0 ? { ...throughput, secondsLeft: null } : throughput
   })
-  const period = 'Over the last five minutes, or the last ten seconds at a destination with a backlog'
+  const period = 'Averaged over the last five minutes, or the last ten seconds for destinations with a backlog'
   const timeToDrain = timeLeft(slowestOf(rates)).replace('-', '–')
   const numbers = [
     ['Waiting', queuedText(due, destinations), 'Due events, excluding failed and acknowledged events'],

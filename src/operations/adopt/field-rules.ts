@@ -61,7 +61,7 @@ export const fieldRules: readonly FieldRule[] = [
     finds: ({ column, uniqueWith, sample }) =>
       (column.isNullable || !isUnique({ uniqueWith })) &&
       sample.distinct < sample.rows &&
-      `is empty or duplicated in ${some(sample.rows - sample.distinct, sample)}, and consumers skip events with duplicate IDs`,
+      `is empty or duplicated in ${some(sample.rows - sample.distinct, sample)}. Consumers skip events with duplicate IDs`,
   },
   {
     fields: ['id'],
@@ -70,7 +70,7 @@ export const fieldRules: readonly FieldRule[] = [
       !isUniqueId(evidence) &&
       evidence.hasOtherKey &&
       evidence.uniqueWith.length > 0 &&
-      `is unique only in combination with ${partnersOf(evidence)}, and consumers skip events with duplicate IDs`,
+      `is unique only in combination with ${partnersOf(evidence)}. Consumers skip events with duplicate IDs`,
   },
   {
     fields: ['id'],
@@ -80,7 +80,7 @@ export const fieldRules: readonly FieldRule[] = [
       evidence.hasOtherKey &&
       evidence.column.isNullable &&
       evidence.sample.rows === 0 &&
-      'may be empty and has no unique index, and consumers skip events with duplicate IDs',
+      'may be empty and has no unique index. Consumers skip events with duplicate IDs',
   },
   {
     fields: ['idempotency_key'],
@@ -116,7 +116,8 @@ export const fieldRules: readonly FieldRule[] = [
   {
     fields: ['payload'],
     finds: ({ sample }) =>
-      sample.reason === PAYLOAD_NOT_JSON && `is not JSON in ${some(sample.refused, sample)}, and such rows are refused`,
+      sample.reason === PAYLOAD_NOT_JSON &&
+      `is not JSON in ${some(sample.refused, sample)}. Rows with invalid values are refused`,
     instead: ({ engine, sql }) => engine.toBytes(sql),
   },
   {
@@ -126,17 +127,18 @@ export const fieldRules: readonly FieldRule[] = [
       sample.refused > 0 &&
       sample.refused >= sample.filled &&
       sample.filled > 0 &&
-      `has no valid values (${sample.reason}), and such rows are refused`,
+      `has no valid values (${sample.reason}). Rows with invalid values are refused`,
   },
   {
     fields: allButId,
     finds: ({ sample }) =>
-      sample.refused > 0 && `is invalid in ${some(sample.refused, sample)} (${sample.reason}), and such rows are refused`,
+      sample.refused > 0 &&
+      `is invalid in ${some(sample.refused, sample)} (${sample.reason}). Rows with invalid values are refused`,
   },
   {
     fields: ['id'],
     finds: (evidence) =>
-      !isUniqueId(evidence) && evidence.hasOtherKey && 'has no unique index, and consumers skip events with duplicate IDs',
+      !isUniqueId(evidence) && evidence.hasOtherKey && 'has no unique index. Consumers skip events with duplicate IDs',
   },
   {
     fields: ['event_type', 'payload'],
@@ -166,7 +168,7 @@ export const fieldRules: readonly FieldRule[] = [
     fields: ['destination'],
     finds: ({ sample }) =>
       sample.odd > 0 &&
-      `does not match a configured destination in ${some(sample.odd, sample)}, and such events wait instead of following the routes`,
+      `does not match a configured destination in ${some(sample.odd, sample)}. These events would stay queued instead of being routed`,
   },
   {
     fields: ['destination'],
@@ -187,7 +189,7 @@ export const fieldRules: readonly FieldRule[] = [
     fields: ['available_at'],
     finds: ({ sample }) =>
       sample.odd > 0 &&
-      `is in the future in ${some(sample.odd, sample)}. Such events are scheduled and sent without their ordering key`,
+      `is in the future in ${some(sample.odd, sample)}. These events are scheduled and sent without their ordering key`,
   },
   {
     fields: ['created_at'],

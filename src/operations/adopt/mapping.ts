@@ -170,7 +170,9 @@ export function parseMark(
     if (table.key.includes(target.name)) refuse(`sets ${target.name}, which is part of the table's key`)
     const reader = fields.find(({ columns }) => columns.includes(target.name))
     if (reader !== undefined)
-      refuse(`sets ${target.name}, which is mapped to ${reader.field}. The event would contain the marked value`)
+      refuse(
+        `sets ${target.name}, which is mapped to ${reader.field}. The event would contain the new value instead of the original`,
+      )
     return { target, sql, columns: columnsIn(engine.name, table.columns, sql), isExpression: true }
   })
 }

@@ -32,7 +32,7 @@ export function splitSql(engine: EngineName, flag: string, sql: string, separato
   }
   if (depth > 0) refuse('is missing a closing bracket')
   if (sql.includes('$outbox$')) refuse('must not contain $outbox$')
-  if (parts.some((part) => part.trim() === '')) refuse('is incomplete. It must be SQL')
+  if (parts.some((part) => part.trim() === '')) refuse('is incomplete. It must be valid SQL')
   return parts.map((part) => part.trim())
 }
 

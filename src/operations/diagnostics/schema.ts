@@ -31,7 +31,7 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
         help,
       }
     }
-    return { ok: true, text: `version ${meta.schemaVersion}, which only the newer release can check in detail` }
+    return { ok: true, text: `version ${meta.schemaVersion} (detailed checks require a newer release)` }
   }
 
   const { migration, diagnoseSettings } = await engineOf(context.database, context)

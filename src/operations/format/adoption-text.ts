@@ -11,7 +11,7 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
       return adviseOnPrivileges(seenBy)
     case 'trigger-missing':
       return wasAlwaysMarked
-        ? 'run outbox adopt again with a --pending that selects every row without the mark'
+        ? 'run outbox adopt again with a --pending that selects all unmarked rows'
         : 'stop the service that writes to it, run outbox adopt --undo, then run outbox adopt again with a --pending that selects only the missed rows'
     case 'child-without-trigger':
       return 'adopt each child table, or detach it with NO INHERIT'
@@ -27,7 +27,7 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
 /** The service must stop because rows aren't forwarded between the two commands. Without a mark, sent rows still look pending. */
 export const adviseOnRename = (undo: string): string =>
   `stop the service that writes to it, run ${undo}, and adopt the table under its new name. ` +
-  'Omit --pending unless the table always had a --mark, or its rows are sent again with new ids'
+  'To avoid resending rows with new IDs, omit --pending unless you have always used --mark for this table'
 
 /** Neither privilege allows selecting rows. */
 export const adviseOnPrivileges = (account = 'the user that ran the migration'): string =>

@@ -4,7 +4,7 @@ import { countOf, quotedUnlessPlain } from './text.js'
 
 /** Describes why a group of events matches, such as `customerId: c-10421`. */
 export function describeMatch({ field, value }: ErasurePreview['matches'][number]): string {
-  const shown = value ?? '(not shown: open the example)'
+  const shown = value ?? '(not shown; see the example event)'
   return field === null ? shown : `${field}: ${shown}`
 }
 
@@ -37,7 +37,7 @@ export function erasureNotes(
 }
 
 /** Returns the closing sentence for a completed erasure. */
-export const describeEnd = (erased: number): string => (erased === 0 ? 'No event matched' : 'Nothing is left')
+export const describeEnd = (erased: number): string => (erased === 0 ? 'No event matched' : 'No matching events remain')
 
 /** Reports that no events matched and suggests what to try instead. */
 export function describeNoMatch({ aggregateId, orderingKey }: ErasureSelector): string {

@@ -28,7 +28,7 @@ function hasNoOutbox(error: SqlError): boolean {
 export function errorLine(error: unknown): string {
   if (!(error instanceof Error)) return oneLine(String(error))
   if (error instanceof SqlError && hasNoOutbox(error))
-    return `there is no outbox here, run "outbox migrate": ${oneLine(error.message)}`
+    return `no outbox was found. Run "outbox migrate": ${oneLine(error.message)}`
   return oneLine(`${error.message} ${hints[error.name] ?? ''}`)
 }
 

@@ -22,7 +22,7 @@ const fixesIfOthersAccepted: typeof fixes = {
 
 export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
-  const failing = rejectsAll ? 'it responds, but rejects every request' : 'it is down and not accepting requests'
+  const failing = rejectsAll ? 'it is reachable but rejects every request' : 'it is down and not accepting requests'
   const symptom = isMissing(error) ? 'it cannot be found' : failing
   const state =
     error.kind === 'throttling'
@@ -121,11 +121,11 @@ function describeContrast(contrast: Contrast | null): string {
 function describeTrait({ name, value }: Trait): string {
   const quoted = JSON.stringify(shortened(String(value), 100))
   return {
-    eventType: `the type ${quotedUnlessPlain(String(value))}`,
+    eventType: `type ${quotedUnlessPlain(String(value))}`,
     eventVersion: `version ${value}`,
-    aggregateType: `the aggregate type ${quoted}`,
-    aggregateId: `the aggregate id ${quoted}`,
-    orderingKey: `the ordering key ${quoted}`,
+    aggregateType: `aggregate type ${quoted}`,
+    aggregateId: `aggregate ID ${quoted}`,
+    orderingKey: `ordering key ${quoted}`,
     keyPrefix: `an ordering key that begins with ${quoted}`,
   }[name]
 }

@@ -10,7 +10,8 @@ export const MOVING = 'The destination has been renamed, and its backlog is bein
 const UNSUBSCRIBED =
   'The bus or topic is new to this outbox, and may have no subscribers. Subscribe the consumers to it, and then resume. It replaces '
 
-const RETURNING = 'It is reverting to its previous target. An update to the same construct resumes it after the relay is updated'
+const RETURNING =
+  'The destination is reverting to its previous target. If this deployment updates an existing construct, delivery resumes after the relay is updated'
 
 /** The reasons that a deployment must keep a destination paused. */
 export interface PausePlan {

@@ -101,5 +101,5 @@ function describeLeftAlone({ schema, table }: Format1Table): string {
     table === 'outbox'
       ? `This release does not deliver its events. To take it over, migrate as its owner using the installation name in ${schema}.outbox_meta`
       : `To take it over, run outbox migrate --inbox --schema ${schema === 'public' ? 'outbox' : schema}`
-  return `${schema}.${table} uses the legacy schema (format 1) and belongs to another schema or installation, so it was left alone. ${cure}`
+  return `${schema}.${table} uses the legacy schema (format 1) and belongs to another schema or installation, so it was not changed. ${cure}`
 }

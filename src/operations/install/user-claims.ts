@@ -71,7 +71,7 @@ function refuseForeignUser({ installation, takeOverFrom }: InstallationClaim, na
   const current = installation === undefined ? 'the current name' : `"${installation}"`
   throw new SchemaError(
     `database user "${name}" belongs to ${describeOthers(owners)}, whose functions would be locked out. ` +
-      'Users, metrics and alarms are named after the installation, so set installation to a name that no other stage has. ' +
+      'Users, metrics and alarms are named after the installation, so set installation to a name that is unique across stages. ' +
       `That name is also the default message source: set source to ${current} if consumers expect it. ` +
       `If this is the same installation and it has permanently moved from that outbox, set takeOverFrom (--take-over-from) to ${current}`,
   )

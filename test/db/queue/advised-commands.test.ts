@@ -80,14 +80,14 @@ test('status names the type that makes up a backlog before it advises anything e
   await makeLate()
   const status = await outbox('status')
   expect(status).toMatch(
-    /a sample of the oldest waiting events, 90% have the type PriceChanged\.[^]*Action required: if a service wrote/,
+    /a sample of the oldest waiting events, 90% are of type PriceChanged\.[^]*Action required: if a service wrote/,
   )
   expect(status).toMatch(/^bus .* up\nqueue .* delayed$/m)
   expect((await callConsole('now', {})).states).toMatchObject([{ text: 'up' }, { text: 'delayed' }])
 
   await write('OrderPlaced', null, 700, { destination: 'queue' })
   await makeLate()
-  expect(await outbox('status')).not.toContain('have the type')
+  expect(await outbox('status')).not.toMatch(/are of type|have type/)
 })
 
 test('a second pause says who holds the first, and why', async () => {

@@ -195,7 +195,9 @@ test('a payload can be saved, edited and sent byte for byte, and reading it is a
   const file = path.join(folder, 'event.json')
   await writeFile(file, `${payload}}\r\n`)
   await refuse('payload is not JSON', { payload: 'another' })
-  expect((await outbox('refused', 'send', '--all', '--payload-file', file, '--dry-run')).err).toContain('2 rows the same payload')
+  expect((await outbox('refused', 'send', '--all', '--payload-file', file, '--dry-run')).err).toContain(
+    'the same payload to all 2 rows',
+  )
   expect(await send('--row', row, '--payload-file', file)).toMatchObject({ code: 0, err: '' })
   expect(await queued()).toMatchObject([{ payload: `${payload}}\r\n` }])
 })
@@ -277,7 +279,7 @@ test.each([
   ['--all --unquote', '--unquote cannot be used with "refused list". The action must be send'],
   ['show', 'show requires --row'],
   ['send --all --dry-run --set id=1', 'The column must be one of event_type,'],
-  ['send --all --dry-run --set headers={} --unset headers', 'headers is corrected twice'],
+  ['send --all --dry-run --set headers={} --unset headers', 'headers has more than one new value'],
   ['send --all --dry-run --payload-file missing.json', 'must be a readable UTF-8 file'],
 ])('outbox refused %s is a usage error', async (line, message) => {
   expect(await outbox('refused', ...line.split(' '))).toEqual({ code: 2, out: '', err: containing(message) })

@@ -290,7 +290,7 @@ test('an erasure shows a preview, asks for the count, and keeps the value out of
   expect(await confirm.isDisabled()).toBe(true)
   await page.getByLabel('Type 2 to confirm').fill('2')
   await confirm.click()
-  await page.getByText('2 events erased, 2 of them never delivered. Nothing is left.').waitFor()
+  await page.getByText('2 events erased, 2 of them never delivered. No matching events remain.').waitFor()
   expect(page.url()).toMatch(/#\/erase$/)
 
   await open('#/acts')

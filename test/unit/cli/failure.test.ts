@@ -19,7 +19,7 @@ describe("a command's failure", () => {
     for (const state of ['42P01', '42883', '3F000']) {
       const failure = describeFailure(sqlError(state, 'relation "outbox.meta" does not exist'))
       expect(failure.code).toBe(exitCode.schema)
-      expect(failure.line).toMatch(/^there is no outbox here, run "outbox migrate": relation/)
+      expect(failure.line).toMatch(/^no outbox was found. Run "outbox migrate": relation/)
     }
   })
 
