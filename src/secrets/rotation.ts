@@ -26,7 +26,10 @@ export interface RotationStep {
   readonly ClientRequestToken: string
 }
 
-/** The Data API caches a secret for up to four minutes. The other six allow for the rotation steps after `createSecret`. */
+/**
+ * The minimum time between rotations. It allows four minutes for the Data API's cached secret to expire and six minutes for the
+ * rotation steps after `createSecret`.
+ */
 const MINUTES_BETWEEN = 10
 
 export interface Rotation {

@@ -4,11 +4,11 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { doorbellState, ringEvent } from '../../core/model/invocation.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
 
-/** Lambda accepts an asynchronous invocation in far less time than this. */
+/** The timeout for invoking the relay. Lambda normally accepts an asynchronous invocation much faster. */
 const TIMEOUT_MS = 500
-/** The first call also loads credentials and connects, which is slow in a function with little memory and therefore little CPU. */
+/** The first invocation gets a longer timeout because loading credentials and connecting are slow in a small function. */
 const FIRST_TIMEOUT_MS = 2_000
-/** With `on-demand`, a lost invocation can delay events by a day, so allow time to reconnect and retry. */
+/** The total timeout with `on-demand`. It allows for a retry because a lost invocation can delay events by a day. */
 const ON_DEMAND_LIMIT_MS = 3_000
 
 const VARIABLE = 'OUTBOX_RING_AFTER_COMMIT'
@@ -49,7 +49,7 @@ export function createRing(loading: Promise<LambdaSdk>, region?: string, maxAtte
     if (!functionName) return 'OUTBOX_RELAY_FUNCTION is not set'
     const giveUp = new AbortController()
     let timer: NodeJS.Timeout | undefined
-    // The SDK ignores the abort signal until it has credentials and a connection.
+    // Race against a timer because the SDK ignores the abort signal until it has credentials and a connection.
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
         reject(new Error(`Lambda did not respond within ${timeoutMs} ms`))
@@ -95,7 +95,7 @@ function onDemandRing(functionName: string | undefined, loading: Promise<LambdaS
   return () => next ?? (inFlight === undefined ? start(ON_DEMAND_LIMIT_MS) : (next = startNext()))
 }
 
-/** Sends a second request if the first hangs because the SDK only retries failures. The first request can still succeed. */
+/** The SDK retries only after a failure, so this sends a second request if the first one hangs. Either request can succeed. */
 function withHedgedRequest(ring: Ring): Ring {
   return async (functionName, timeoutMs) => {
     const first = ring(functionName, timeoutMs)

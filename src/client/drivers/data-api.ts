@@ -105,6 +105,6 @@ export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInb
 export async function eraseEvents(database: DataApiDatabase, options: EraseOptions): Promise<ErasureProgress> {
   const ring = ringAfterCommit()
   const engine = await nameOfEngine(database)
-  // Erasing a failed event unblocks its ordering key, even if a later step fails.
+  // Invoke the relay even on failure because an earlier step might have unblocked an ordering key by erasing a failed event.
   return eraseWith(async (statement) => (await database.execute(statement)).rows, engine, options).finally(ring)
 }

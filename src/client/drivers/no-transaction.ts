@@ -1,5 +1,5 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 
-/** Outside a transaction, an event or an inbox record could commit without the change that it belongs to. */
+/** Creates the error for a missing transaction, without which an event or inbox record could commit separately from your data. */
 export const noTransaction = (instead: string): ConfigurationError =>
   new ConfigurationError('tx', `tx is not an open transaction: ${instead}`)

@@ -104,8 +104,8 @@ function allowOnlyRollback(connection: PooledConnection): Failure {
     // Race against the timeout because a closed mysql2 connection never responds.
     return Promise.race([decide(), new Promise((_, reject) => (onTimeout = reject))]).finally(() => end('close'))
   }
-  // Reject only after the decision. If its own statement fails, such as a savepoint rollback, the library releases the
-  // connection.
+  // Delay the rejection until we've decided whether to close the connection. The library returns the connection to the pool as
+  // soon as one of the library's own statements fails, such as a savepoint rollback.
   const refuse = () => decision.then(refuseStatement)
   const onlyRollback: Query = (statement, ...more) => {
     const { text, sql = text ?? statement } = fieldsOf(statement)

@@ -80,7 +80,7 @@ export function libraryOf(given: SqlLibraryTransaction): Library {
   // Knex
   if (isCallable && may.raw)
     return { isOpen: may.isCompleted?.() === false, query: (texts, values) => tx.raw(texts.join('?'), values as never[]) }
-  // Sequelize numbers its parameters on both engines.
+  // Sequelize, which uses `$1` placeholders on both engines.
   if (may.afterCommit && may.sequelize)
     return {
       isOpen: may.finished === undefined,

@@ -32,8 +32,8 @@ export function endSession(
   const askedAtMs = Date.now()
   const obeyed = session.then(
     async ({ store, run }) => {
-      // Send these together so that the handler can't interleave a statement. If we can close the connection, the first is
-      // enough.
+      // Send the statements together so that the handler can't run a statement between them. Only the first one is needed if we
+      // can close the connection.
       const statements = store.endStatements(how).slice(0, close === undefined ? undefined : 1)
       const answers = await Promise.allSettled(statements.map(async (sql) => run({ sql, repeatable: false })))
       return !answers.some((answer) => answer.status === 'rejected' && isStillRunning(answer.reason))
@@ -56,7 +56,7 @@ export function endSession(
       ({ store }) => (store === inboxStores.mysql ? 'terminate' : how),
       () => how,
     )
-  // The statement might finish while the second session is still waiting for a connection.
+  // Use whichever session succeeds first. The busy session might become free while the second is waiting for a connection.
   return { released, ended: Promise.race([ended, obeyed.then((isOver) => isOver || ended)]) }
 }
 

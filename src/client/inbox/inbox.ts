@@ -141,7 +141,7 @@ export function inboxOf<Tx, Database>(
   const scopes = ownsUnnamedInbox ? [unnamedScope, ownScope] : [ownScope]
   const pruneIfDue = retentionDays === undefined ? undefined : selfPruning(transactions, scopes, retentionDays)
 
-  /** Records an event, and returns the record that decides whether it is new. */
+  /** Inserts the event's inbox records and returns the one that determines whether the event is a duplicate. */
   async function recordEvent(
     session: InboxSession,
     event: HandledEvent,
@@ -177,7 +177,8 @@ export function inboxOf<Tx, Database>(
     const { store, run } = session
     const { record, isNew } = await wait((maxWaitMs) => recordEvent(session, event, queueArn, maxWaitMs))
     const ownRecord = isNew ? store.ownRecordStatement?.(record) : undefined
-    // Another instance's record proves that the effect was applied, but not that the caller's other changes were committed.
+    // Accept another instance's record as proof of commit only if we own the transaction. That record shows that the effect was
+    // applied, but not that the caller's other changes were committed.
     const statement = ownRecord ?? (ownsTransaction ? store.selectStatement(record, '1 AS handled') : undefined)
     if (statement !== undefined) driver.provenBy?.(tx, { statement, byRow: true })
     if (!isNew) {
@@ -191,7 +192,7 @@ export function inboxOf<Tx, Database>(
     } finally {
       release?.()
     }
-    // An effect that swallows an error may continue after the database rolled back, and the commit would not report that.
+    // Check that the record still exists. If the effect swallowed an error that caused a rollback, the commit wouldn't fail.
     if (driver.provenBy === undefined && !(await store.isStillRecorded(run, record)))
       throw new OutboxError(
         'TransactionOver',

@@ -10,7 +10,8 @@ export class KeptConnections {
   }
 
   /**
-   * Await this before starting a transaction. On a single connection, the new one would commit or roll back the abandoned one.
+   * Await this before starting a transaction. If there's only one connection, a new transaction would commit or roll back the
+   * abandoned transaction.
    */
   get onlyConnectionFree(): Promise<unknown> | undefined {
     return this.#onlyConnectionFree

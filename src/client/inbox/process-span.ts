@@ -72,7 +72,7 @@ function isEventId(id: string): boolean {
   return /^[\w.:/-]{1,255}$/.test(id)
 }
 
-/** An application's sampler or span processor must not fail an event. */
+/** Ignores errors so that a faulty sampler or span processor in the application can't cause an event to fail. */
 function ignoringErrors<Value>(work: () => Value): Value | undefined {
   try {
     return work()

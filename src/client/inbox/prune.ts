@@ -7,14 +7,14 @@ import type { LambdaContext, TimeLimit } from './time-limit.js'
 /** Maximum number of records deleted in one transaction. That many keys of any length fit into one Data API response. */
 const BATCH_SIZE = 500
 const MAX_AGE_DAYS = 36_500
-/** Running one batch per this many events deletes records up to five times as fast as they're written. */
+/** The number of events between pruning batches. At this rate, records can be deleted five times as fast as they're written. */
 const EVENTS_PER_BATCH = BATCH_SIZE / 5
 /** The minimum and maximum time allowed for an automatic batch, including its rollback. */
 const MIN_BATCH_MS = 750
 const MAX_BATCH_MS = 2_500
-/** How often a batch searches all expired records, to find any that were locked or restored behind the usual starting point. */
+/** How often pruning searches all expired records. This finds older records that were skipped while locked or later restored. */
 const BATCHES_PER_FULL_SEARCH = 50
-/** Allows for the delay between reading our clock and running the statement, and for records that were locked briefly. */
+/** How far each pruning search overlaps the previous one, to allow for statement latency and briefly locked records. */
 const OVERLAP_SECONDS = 60
 
 /** Options for `inbox.prune`. */

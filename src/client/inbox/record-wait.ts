@@ -5,7 +5,7 @@ import { fieldsOf } from './message-content.js'
 
 /** How long a redelivered event waits for a locked inbox record. The database enforces this timeout. */
 const REDELIVERY_WAIT_MS = 1_000
-/** The client-side timeout is longer because it includes network and execution time. */
+/** How long a first delivery waits for a locked record. This is longer because the client's timer includes network time. */
 const FIRST_DELIVERY_WAIT_MS = 3_000
 
 /** Runs statements that might block on a record, passing them the database-side timeout. */
@@ -14,8 +14,8 @@ export type RecordWait = <Value>(statements: (maxWaitMs?: number) => Promise<Val
 export const waitWithoutLimit: RecordWait = (statements) => statements()
 
 /**
- * Never leaves a statement waiting in the database, but requires an extra transaction on MySQL and causes RDS Proxy pinning on
- * PostgreSQL.
+ * Limits the lock wait using a database timeout. This never leaves a statement waiting, but it requires an extra transaction on
+ * MySQL and causes RDS Proxy pinning on PostgreSQL.
  */
 export function waitLimitedByDatabase(): RecordWait {
   let locked: OutboxError | undefined
@@ -31,7 +31,9 @@ export function waitLimitedByDatabase(): RecordWait {
   }
 }
 
-/** Has no overhead unless the record is locked, which is rare on a first delivery. */
+/**
+ * Limits the lock wait using a client timer. This has no overhead unless the record is locked, which is rare on first delivery.
+ */
 export function waitLimitedByTimer(abandon: (reason: OutboxError) => void): RecordWait {
   return (statements) => {
     const timer = setTimeout(() => abandon(recordLocked(FIRST_DELIVERY_WAIT_MS)), FIRST_DELIVERY_WAIT_MS)

@@ -14,7 +14,8 @@ export class SharedInboxDetector {
   }
 
   /**
-   * Older inbox schemas can't store queue ARNs. The check uses a separate transaction to avoid affecting the handler's snapshot.
+   * Returns whether the inbox schema is recent enough to store queue ARNs. The check uses a separate transaction to avoid
+   * affecting the handler's snapshot.
    */
   async isSupported(): Promise<boolean> {
     return (this.#isSupported ??= await this.#inNewSession(({ store, run }) => store.canStoreQueue(run, this.#schema)))

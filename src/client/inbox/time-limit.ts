@@ -11,12 +11,12 @@ export interface LambdaContext {
 export interface TimeLimit {
   /** The time until the handler is abandoned. */
   readonly workMs: number
-  /** The time after that for the rollback, or for a commit that is already in flight. */
+  /** The additional time allowed after `workMs` for a rollback, or for a commit that's already in flight. */
   readonly graceMs: number
 }
 
 const MAX_MARGIN_MS = 1_000
-/** Node.js fires timers with longer delays immediately. */
+/** The longest delay that `setTimeout` supports. Node.js fires timers with longer delays immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
 /** Caches the margin per invocation so that the last message in a batch has as much time to roll back as the first. */

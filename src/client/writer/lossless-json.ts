@@ -24,7 +24,7 @@ export function stringifyLosslessly(root: unknown, field: string): string | unde
   }
 
   return JSON.stringify(root, function (this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
-    // The replacer receives the result of toJSON, which is null for an invalid date.
+    // Check the original property because `toJSON` has already converted an invalid date to null.
     const isInvalidDate = value === null && typeOf(this[key]) === 'Date'
     const loss: Loss | undefined = isInvalidDate ? ['an invalid Date', 'it must be a valid Date or null'] : findLoss(value)
     if (loss !== undefined) {

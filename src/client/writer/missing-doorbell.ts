@@ -5,7 +5,7 @@ export function warnOfMissingDoorbell(): void {
   const state = doorbellState()
   if (state.exists || state.isChecked) return
   state.isChecked = true
-  // The writer also runs where there is no `process`.
+  // Check for `process` because some runtimes that the writer supports don't define it.
   if (typeof process === 'undefined' || process.env['OUTBOX_RING_AFTER_COMMIT'] !== 'on') return
   process.emitWarning(
     'OUTBOX_RING_AFTER_COMMIT is "on", but this database client does not invoke the relay. Call createDoorbell() when the service ' +

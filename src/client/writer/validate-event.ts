@@ -89,7 +89,7 @@ function timestamp(value: unknown): string {
 }
 
 function headersText(headers: unknown): string {
-  // A Map or a Headers object would silently become {}.
+  // Reject iterables because a `Map` or `Headers` object would silently serialize to `{}`.
   if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
     throw new InvalidEventError('headers', `headers must be an object with string values, not ${nameOf(headers)}`)
   }

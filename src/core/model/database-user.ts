@@ -1,6 +1,6 @@
 import { SchemaError } from './errors.js'
 
-/** Each of these functions has its own database user. */
+/** The outbox's Lambda functions that each have a dedicated database user. */
 export const userRoles = ['relay', 'cleanup', 'monitor', 'canary'] as const
 /** A function that has its own database user. */
 export type UserRole = (typeof userRoles)[number]

@@ -1,4 +1,4 @@
-// Debezium reads records from the database's log, so the outbox knows that it handed one over, but not that Kafka has it.
+// Debezium reads records from the database log, so the outbox can confirm that a record was logged but not that it reached Kafka.
 
 import type { BodyFormat } from './event.js'
 

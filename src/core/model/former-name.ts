@@ -43,7 +43,10 @@ export interface EarlierRenames {
   readonly renames: ReadonlyMap<string, string>
 }
 
-/** A period in a name's history. A receipt belongs to the `current` destination of the first period that extends to its time. */
+/**
+ * A period during which a name referred to the destination now called `current`. To find a receipt's destination, use the first
+ * period that ends at or after the receipt's time.
+ */
 export interface NamePeriod {
   readonly untilMs?: number
   readonly current: string

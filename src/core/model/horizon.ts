@@ -11,8 +11,8 @@ export interface HorizonHolder {
   readonly transactions: number | null
 }
 
-/** A holder's age is measured in seconds if its start time is known, and otherwise in transactions. */
+/** The age of a `HorizonHolder`, measured in seconds if its start time is known and otherwise in transactions. */
 export type HorizonAge = Readonly<{ seconds: number; transactions: number }>
 
-/** The minimum age for a holder to be reported by the monitor and diagnostics. */
+/** The minimum age at which the monitor and diagnostics report a `HorizonHolder`. */
 export const reportedHorizonAge: HorizonAge = { seconds: 600, transactions: 100_000 }

@@ -17,7 +17,9 @@ export function isKeepActive(event: unknown): boolean {
   return typeof event === 'object' && event !== null && 'keepActive' in event && event.keepActive === true
 }
 
-/** The maximum number of relay restarts per outbox in one window. A poison event causes about four crashes per window. */
+/**
+ * The maximum number of relay restarts per outbox in `RESTART_WINDOW_MS`. A poison event causes about four crashes in that time.
+ */
 export const MAX_RESTARTS = 10
 export const RESTART_WINDOW_MS = 300_000
 

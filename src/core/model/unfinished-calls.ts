@@ -49,7 +49,7 @@ export function beforeCommit<Value>(tx: unknown, work: Promise<Value>, hasEffect
   return call
 }
 
-/** Records that the caller's function returned, which means that the next commit of `tx` is ours. */
+/** Records that the user's callback returned. It can no longer commit `tx`, so the next commit can safely wait for all calls. */
 export function endOfWork(tx: object): void {
   for (const call of watched.get(tx) ?? []) effects.delete(call)
 }

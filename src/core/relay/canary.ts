@@ -14,7 +14,7 @@ export interface CanaryEvent {
 }
 
 export interface CanaryOptions {
-  /** The invocation's event. Anything but a returning canary causes new canaries to be written. */
+  /** The Lambda invocation's event. Unless it's a canary delivered by EventBridge, the function writes new canaries. */
   readonly event: unknown
   readonly installation: string
   /** Names of the destinations to watch. */
@@ -32,8 +32,8 @@ export type CanaryReport =
   | { readonly kind: 'ignored' }
 
 /**
- * Writes a canary event for each destination, or measures the age of one that came back. An event of the canary type never
- * causes a write, which would loop forever.
+ * Writes a canary event for each destination, or measures the age of a delivered canary. Receiving a canary never triggers a
+ * write because that would create an infinite loop.
  *
  * @throws SqlError if the events could not be written
  *
@@ -53,7 +53,7 @@ export async function canary(options: CanaryOptions): Promise<CanaryReport> {
     return { kind: 'ignored' }
   }
   const { destination, writtenAtMs } = received
-  // Clock skew may exceed the delivery latency.
+  // Clamp the age to 0 because clock skew between the database and this function can exceed the delivery latency.
   const ageSeconds = Math.max(0, clock.epochMs() - writtenAtMs) / 1000
   telemetry.metric('CanaryAge', ageSeconds, { destination })
   telemetry.log('canary-received', { destination, ageSeconds })

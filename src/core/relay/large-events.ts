@@ -3,13 +3,13 @@ import type { ClaimedEvent } from '../model/event.js'
 import type { OutboxStore } from '../ports/index.js'
 
 /**
- * No read starts while this many bytes are being read, and `limitsLargeSends` applies the same limit to requests. Without a limit,
- * transfers compete for CPU time until none of them finishes within its lease.
+ * Limits the total size of large payloads being read concurrently. With `limitsLargeSends`, the same limit applies to payloads
+ * being sent. Without a limit, transfers compete for CPU time until none of them finishes within its lease.
  */
 const MAX_ACTIVE_BYTES = 2_000_000
 /** How long a request counts toward `MAX_ACTIVE_BYTES`. This limit keeps a hung destination from blocking the others. */
 const COUNTED_MS = 2000
-/** The cache must outlast the reads that one destination can start ahead of the others. */
+/** The payload cache size. It must be large enough to keep payloads that one destination read until the others need them. */
 const MAX_CACHED_BYTES = 2 * MAX_ACTIVE_BYTES
 
 export interface LargeEventsContext {
@@ -19,11 +19,11 @@ export interface LargeEventsContext {
   readonly limitsLargeSends?: boolean | undefined
 }
 
-/** A destination that takes turns with the others. */
+/** The interface that `LargeEvents` uses to send a destination's large events. */
 export interface LargeEventSender {
   /** Returns the next event if it's large and the destination has room for another request. */
   next(): ClaimedEvent | undefined
-  /** Starts the request for that event. It must call `read` synchronously so that the next turn sees the read. */
+  /** Starts sending the event returned by `next`. Must call `read` synchronously so that the scheduler counts its bytes. */
   start(turn: Turn): void
 }
 
@@ -96,8 +96,8 @@ export class LargeEvents {
   }
 
   /**
-   * Prefers the destination with the fewest large events in flight so that each gets an equal share. Among those, it prefers a
-   * cached payload, which keeps the destinations of an event together.
+   * Prefers the destination with the fewest large events in flight so that each gets an equal share. Ties go to a cached payload
+   * so that all of an event's destinations can share one read.
    */
   #chooseNext(): Candidate | undefined {
     const mayRead = totalBytes(this.#reads.values()) < MAX_ACTIVE_BYTES
@@ -115,7 +115,7 @@ export class LargeEvents {
     return candidates.sort((a, b) => a.destination.inFlight - b.destination.inFlight || +b.isCached - +a.isCached)[0]
   }
 
-  /** Marks slow destinations and counts their bytes separately. Otherwise, each of their requests would delay the others again. */
+  /** Totals the bytes being sent. Slow destinations are flagged and counted separately so that they don't delay the others. */
   #countSends(): { readonly timely: number; readonly slow: number } {
     const sending = { timely: 0, slow: 0 }
     if (this.context.limitsLargeSends !== true) return sending

@@ -47,7 +47,7 @@ export async function measureBacklog(options: {
   return backlogs
 }
 
-/** Reports the oldest holder that prevents dead queue rows from being removed, if there is one. */
+/** Reports the oldest transaction, replication slot or standby that's preventing the removal of dead queue rows, if any. */
 export async function checkHorizon(
   store: Pick<OutboxStore, 'horizonHolders'>,
   telemetry: Telemetry,

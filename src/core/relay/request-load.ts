@@ -2,13 +2,13 @@ import { isThrottled } from '../model/retry-policy.js'
 import type { Pass } from '../ports/index.js'
 import type { AnsweredRequest } from './circuit-breaker.js'
 
-/** The statistics cover this window, ending at the last request so that an earlier quiet period can't hide a new backlog. */
+/** The time window for request statistics. It covers only the latest requests so that a quiet period can't hide a new backlog. */
 export const LOAD_WINDOW_SECONDS = 10
 
 /** A run's request statistics for one destination. `outbox status` uses them to find the bottleneck. */
 export interface RequestLoad {
   readonly requestMs: number
-  /** The number of request slots. */
+  /** The number of request slots, which is the maximum number of concurrent requests. */
   readonly requestsInFlight: number
   /** The number of ordering keys needed to fill all slots with full requests. */
   readonly keysInFlight: number

@@ -3,14 +3,14 @@ import { deadlineAfter, earlier, type Deadline } from '../model/deadline.js'
 import type { OutboxStore, Telemetry } from '../ports/index.js'
 import { LoadWatch } from './load-watch.js'
 
-/** A relay that has been behind for this long starts its first helper. */
+/** How long a backlog must last before the relay starts its first helper relay. */
 const BEHIND_MS = 2000
 /** The minimum time between starting helpers, which gives each one a chance to clear the backlog. */
 const START_INTERVAL_MS = 1000
 const START_TIMEOUT_MS = 10_000
 /** How long a slot remains reserved if its helper never starts. This limits how often a broken helper is invoked. */
 const RESERVATION_MS = 30_000
-/** A helper that has not been behind for this long is no longer needed. */
+/** A helper relay stops after it hasn't seen a backlog for this long. */
 const UNNEEDED_MS = 2000
 
 export interface ScaleOutOptions {

@@ -10,10 +10,16 @@ import type { OutboxStore, Telemetry } from '../ports/index.js'
 const MINUTE_MS = 60_000
 /** The minimum lead time, which ensures that a wake-up is still in the future when the scheduler stores it. */
 const LEAD_MS = 10_000
-/** Wake-ups beyond this are left to a later scheduled invocation. It's twice the longest interval, so one can be missed. */
+/**
+ * How far ahead to schedule wake-ups. Later work is found by a regular scheduled invocation. The limit is twice the longest
+ * schedule interval to tolerate one missed invocation.
+ */
 const HORIZON_MS = 48 * 60 * MINUTE_MS
 const RETRY_MS = 2_000
-/** Scheduler rejects a new role for tens of seconds. Other errors are retried only once because waiting uses up concurrency. */
+/**
+ * How many times to retry while EventBridge Scheduler can't assume a new IAM role, which can last tens of seconds. Other errors
+ * are retried only once because waiting uses up Lambda concurrency.
+ */
 const NEW_ROLE_RETRIES = 25
 const NEW_ROLE_ERROR = /assume the role/
 

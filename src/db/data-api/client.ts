@@ -37,7 +37,7 @@ export async function requireUsableClient(client: RDSDataClient): Promise<void> 
         'create it with createRdsDataClient()',
     )
   }
-  // A client's own `retryStrategy` overrides its `maxAttempts`.
+  // A custom `retryStrategy` overrides `maxAttempts`, so add the retry guard unless the strategy also disables retries.
   const strategy = await (client.config as ConfigMembers).retryStrategy?.()
   if ((await strategy?.maxAttemptsProvider?.()) !== 1) guardRetries(client)
 }

@@ -12,7 +12,9 @@ import { mayCommitInParts, returnsChangedRows } from './statement-kind.js'
 import { type CommonDatabaseOptions, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, transientFailures, type Sent } from '../shared/retry.js'
 
-/** Longer than the SDK's 50 s request timeout, which doesn't cover a stalled response body. */
+/**
+ * The timeout for one attempt. It's a fallback for the SDK's 50 s request timeout, which doesn't cover a stalled response body.
+ */
 const attemptTimeoutMs = 55_000
 
 interface CallPolicy {
@@ -52,7 +54,7 @@ export function connect(
   { clock, random, explainFailure, ...common }: ConnectionOptions,
 ): Connection {
   const { database, resourceArn, secretArn } = target
-  // The mark is not enumerable, because a service's tests may compare the inputs that its client receives.
+  // Keep `OWN_CALL` non-enumerable so that it doesn't break a service's tests that assert on command inputs.
   const inputWith: Connection['inputWith'] = (members) =>
     Object.defineProperty({ resourceArn, secretArn, ...members }, OWN_CALL, { value: true })
 

@@ -75,7 +75,7 @@ export const addMissingGrant: ExplainFailure = async (error, sql, connection) =>
 function missingGrant(message: string, sql: string, database: string, found: SqlRow = {}): string | undefined {
   if (WRITES_EVENTS.test(sql)) return found['needs_own_role'] === true ? undefined : 'outbox_writer'
   const [inbox] = /["`]\w+["`]\.inbox(_events)?\b/.exec(sql) ?? []
-  // The outbox's other objects are granted through its roles.
+  // Keep the general advice for other outbox objects because access to them should be granted through the outbox roles.
   if (inbox === undefined && /\boutbox["`]?\./.test(sql)) return undefined
 
   const [, privilege, kindOnMysql, nameOnMysql] = DENIED_ON_MYSQL.exec(message) ?? []

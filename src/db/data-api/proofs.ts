@@ -82,7 +82,10 @@ export class Proofs {
   }
 }
 
-/** Both checks are needed because a session with autocommit disabled starts a new transaction after a deadlock. */
+/**
+ * Returns whether the session rolled back to a savepoint and is still in a transaction. An open transaction alone isn't enough
+ * evidence because a session with autocommit disabled starts a new one after a deadlock.
+ */
 async function isOpenAfterSavepoint(query: Query): Promise<boolean> {
   const { rows } = await query({ sql: "SHOW SESSION STATUS LIKE 'Com_rollback_to_savepoint'", repeatable: true })
   if (Object.values(rows[0] ?? {}).includes('0')) return false

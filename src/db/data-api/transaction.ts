@@ -209,14 +209,15 @@ export function joinTransaction(
       lost = error
       throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
     } finally {
-      // Also invoke the relay after errors because the commit might have succeeded. Any client with the ID might have written
-      // events.
+      // Invoke the relay even after an error because the commit might have succeeded. If the transaction ID was shared, assume
+      // that the other client wrote events.
       if (proofs.isShared || hasWrittenEvents) await ring?.()
     }
   }
 
   /**
-   * A commit is queued only after unfinished calls complete. Wait for it so that a rollback in a `finally` block can't run first.
+   * Waits for any pending commit before ending the transaction. The commit might not be queued yet, so a rollback in a `finally`
+   * block could otherwise overtake it.
    */
   const endInTurn = async (): Promise<TransactionEnd> => {
     if (committing !== undefined) await Promise.allSettled([committing])

@@ -21,7 +21,7 @@ const pauseBaseMs = 50
 /** The outcome of a commit that takes longer than this is reported as unknown. */
 const inProgressLimitMs = 10_000
 const inProgressPauseMs = 100
-/** This is the shortest possible retention, so committed events exist for at least this long. */
+/** How long after a commit a missing event proves a rollback. After this minimum retention, cleanup might have deleted it. */
 const absentLimitMs = 60_000
 
 interface BeginsTransactions extends SqlExecutor {
@@ -116,7 +116,7 @@ async function lookUp(
   }
 }
 
-/** Checks the database's error, which `work` may have wrapped. A constraint violation or a missing permission would recur. */
+/** Returns whether a retry might succeed. Uses the transaction's recorded error because `work` might have wrapped it. */
 function failedTransiently(tx: DataApiTransaction): boolean {
   const kind = tx.lostBy()?.kind
   return kind === 'rolled-back' || kind === 'transaction-lost' || kind === 'ambiguous'

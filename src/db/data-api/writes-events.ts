@@ -1,4 +1,4 @@
-/** The table is named `outbox` in installations from the first release. */
+/** Matches statements that write events. In installations from the first release, the events table is named `outbox`. */
 const WRITE = /\binto\s+[\w"`$]+\.["`]?(?:events|outbox)\b|\.write_events\(/i
 
 /**

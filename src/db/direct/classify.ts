@@ -127,7 +127,7 @@ interface ErrorDetails {
 
 function detailsOf(thrown: unknown): ErrorDetails {
   if (thrown instanceof ServerError) return { name: 'DatabaseError', message: thrown.message, codes: thrown.codes }
-  // A host with several addresses fails with one error for each.
+  // If the host has multiple addresses, Node.js reports one error per address. Use the first.
   const { code, message } = (thrown instanceof AggregateError ? thrown.errors[0] : thrown) as NodeJS.ErrnoException
   return {
     name: typeof code === 'string' ? code : 'ConnectionError',

@@ -72,7 +72,7 @@ export function createConnector(target: Target, loadDriver: () => Promise<Driver
     },
 
     async acquire(signal) {
-      // A driver that fails to load must not be reported as an unreachable database.
+      // Load the driver outside the `try` block so that a loading error isn't reported as an unreachable database.
       await driver()
       try {
         return await pool.acquire(signal)

@@ -72,7 +72,7 @@ async function signToken({ host, port }: DatabaseUrl, username: string): Promise
 
 function unavailable(problem: string, error: unknown): never {
   const { name, message } = error as Error
-  // The message of a parse error quotes the response.
+  // Replace a parse error's message because it quotes the response, which can contain sensitive data.
   const reason = name === 'SyntaxError' ? 'unreadable response' : `${name}: ${message}`
   throw new (isRefusal(error) ? CredentialsRefusedError : SqlError)('not-executed', `${problem}: ${reason}`, { errorName: name })
 }

@@ -56,7 +56,7 @@ export function openDirect(options: DirectOptions, drivers: DriverLoaders): Data
 
   const begin: DatabaseHandle['begin'] = async (call) => {
     const retryOptions = retrying(transientFailures, call)
-    // The version is read first because open transactions may hold every connection later.
+    // Read the server version first. Later, open transactions might be holding every connection in the pool.
     const transactionOptions = { connector, deadlineOf, serverVersion: await serverVersion(retryOptions) }
     const { answer } = await callWithRetries(async (signal) => {
       const session = await connector.acquire(signal)

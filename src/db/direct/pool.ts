@@ -2,7 +2,7 @@ import { SqlError } from '../../core/model/errors.js'
 import { plainQuery, type Session } from './driver.js'
 import { untilAborted, withTimeout } from './timeout.js'
 
-/** A process can claim, settle, read a payload, clean up and monitor concurrently. MySQL migrations need three connections. */
+/** Enough connections to claim, settle, read a payload, clean up and monitor concurrently. MySQL migrations need only three. */
 export const MAX_CONNECTIONS = 5
 
 const CONNECT_TIMEOUT_MS = 10_000

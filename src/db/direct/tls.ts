@@ -29,10 +29,11 @@ export async function readTlsOptions(url: DatabaseUrl): Promise<TlsOptions | und
 async function readAuthorities(url: DatabaseUrl): Promise<TlsOptions['ca']> {
   if (url.sslFiles.sslrootcert === 'system') return undefined
   if (url.sslFiles.sslrootcert !== undefined) return readPem(url, 'sslrootcert')
-  // Behind a tunnel or a DNS alias, the host name does not show that the server is on RDS.
+  // Also trust the RDS authorities with `verify-ca` because a tunnel or DNS alias can hide an RDS hostname.
   const mayBeRds = /\.rds\.amazonaws\.com\.?$/i.test(url.host) || url.sslMode === 'verify-ca'
   if (!mayBeRds) return undefined
-  // The bundle doesn't cover all regions. Read this variable ourselves because Node.js ignores it when `ca` is specified.
+  // Add extra authorities because `aws-ssl-profiles` doesn't cover all regions. Read NODE_EXTRA_CA_CERTS explicitly because
+  // Node.js ignores it when `ca` is specified.
   const extra = await readFile(process.env['NODE_EXTRA_CA_CERTS'] ?? LAMBDA_AUTHORITIES, 'utf8').catch(() => [])
   // The bundle includes the Amazon Trust Services roots, which sign the certificates of RDS Proxy.
   return (await import('aws-ssl-profiles')).default.ca.concat(extra)

@@ -7,7 +7,7 @@ import { ATTEMPT_TIMEOUT_MS, failureOf, type Connector } from './connector.js'
 import { plainQuery, type Query, type QueryResult, type Session } from './driver.js'
 
 const ROLLBACK_TIMEOUT_MS = 5_000
-/** Node.js fires timers with longer delays immediately. */
+/** The longest delay that `setTimeout` supports. Node.js fires timers with longer delays immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 const COMMIT = plainQuery('COMMIT')
 

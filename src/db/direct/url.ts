@@ -52,7 +52,7 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
     throw new ConfigurationError(setting, `${setting} ${problem}`)
   }
   if (typeof url !== 'string') refuse(`is ${kindOf(url)}; allowed: a string that starts with postgres:// or mysql://`)
-  // `docker run --env-file` and Compose's lists keep the quotes around a value.
+  // Strip surrounding quotes because `docker run --env-file` and Compose `environment` lists include them in the value.
   const text = url.trim().replace(/^(["'])(.*)\1$/s, '$2')
   const decode = (part = ''): string => percentDecode(part) ?? refuse(describeMistake(text))
   const parts = URL_PATTERN.exec(text)?.groups ?? refuse(describeMistake(text))
@@ -64,7 +64,7 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
   const isSocket = address.startsWith('/')
   if (!isSocket && address.includes(',')) refuse(SEVERAL_HOSTS)
   const port = Number(parameters.take('port') ?? parts['port'] ?? DEFAULT_PORTS[engine])
-  // Don't show the value. If the host was omitted, it's the password.
+  // Don't show the port in the error. If the URL omits the host, the password is parsed as the port.
   if (!Number.isInteger(port) || port < 1 || port > 65_535) refuse('has an invalid port; allowed: 1 to 65535')
   const database = decode(parts['database']) || (engine === 'postgres' ? (parameters.take('dbname') ?? '') : '')
   if (database === '' && engine === 'postgres') refuse('has no database; add its name, as in postgres://user@host/orders')
@@ -111,7 +111,7 @@ function kindOf(value: unknown): string {
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`
 }
 
-/** Returns undefined for an invalid escape, and for NUL, which separates the fields of both protocols. */
+/** Returns undefined for an invalid escape or a NUL character, which the PostgreSQL and MySQL protocols use as a delimiter. */
 function percentDecode(text: string): string | undefined {
   try {
     const decoded = decodeURIComponent(text)

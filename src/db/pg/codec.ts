@@ -14,7 +14,7 @@ const parsersByOid: Readonly<Record<number, (text: string) => SqlValue>> = {
 /** These replace the global parsers of `pg`, which a service that embeds the relay may have changed. */
 export const types: CustomTypesConfig = { getTypeParser: (oid: number) => parsersByOid[oid] ?? String }
 
-/** The statement is unnamed, so it works behind a transaction pooler. The extended protocol rejects a second statement. */
+/** Uses an unnamed statement to support transaction poolers, and the extended protocol to reject multi-statement SQL. */
 export function encodeQuery({ pieces, values }: Query): QueryConfig<SqlParameter[]> & { readonly queryMode: 'extended' } {
   const placeholders = values.map((value, index) => `$${index + 1}${castOf(value)}`)
   return { text: String.raw({ raw: pieces }, ...placeholders), values: [...values], queryMode: 'extended' }

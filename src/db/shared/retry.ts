@@ -5,11 +5,12 @@ import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 const backoffBaseMs = 100
 const backoffCapMs = 5_000
 const resumingStepMs = 1_000
-/** The four attempts are 0.5-1 s, 1-2 s and 2-4 s apart. */
+/** The number of attempts for the `briefly` strategy. The delays between them are 0.5-1 s, 1-2 s and 2-4 s. */
 const brieflyAttempts = 4
 const brieflyBaseMs = 1_000
 /**
- * Long enough to ignore a deadlock or one lost connection. With the backoff above, persistent failures are reported in about 3 s.
+ * How long a call must keep failing before `onStall` is called. This ignores a single deadlock or lost connection but reports
+ * persistent failures in about 3 s.
  */
 const stalledAfterFailingMs = 1_000
 const stalledAfterSilenceMs = 3_000
@@ -67,7 +68,7 @@ export async function callWithRetries<Answer>(
   const { clock, random, deadline, retryOn, classify } = options
   const startedMs = clock.nowMs()
   let repeated = false
-  // Count these separately so that we still reload a password that was rotated during a long outage.
+  // Count `briefly` failures separately so that a long outage doesn't use up the retries needed to reload a rotated password.
   let briefFailures = 0
   for (let attempt = 1; ; attempt++) {
     if (deadline.remainingMs() <= 0) throw repeated ? asAmbiguous(deadlineExceeded()) : deadlineExceeded()
