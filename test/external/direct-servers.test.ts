@@ -221,7 +221,7 @@ describe.each([postgres, mysql])('$engine', (server) => {
 test('a secret without credentials is named, and not quoted', async () => {
   secret.text = 's3cret'
   const error = await errorOf(run(openForTest(urlOf(postgres), 'plain'), 'SELECT 1'))
-  expect(error.message).toContain('secret plain is not JSON')
+  expect(error.message).toContain('secret plain must contain JSON')
   expect(inspect(error)).not.toContain('s3cret')
 })
 
