@@ -33,7 +33,7 @@ export function checkDataApiSupport(scope: Construct, cluster: IDatabaseCluster,
   if (writer !== undefined && isBurstable(writer))
     refuse(
       'cluster',
-      `is ${cluster.node.path}, whose writer is a ${writer.dbInstanceClass}. T instance classes do not support the Data API. ${cure}`,
+      `is ${cluster.node.path}, which has a writer of class ${writer.dbInstanceClass}. T instance classes do not support the Data API. ${cure}`,
     )
   for (const reader of readers.filter(isBurstable))
     warn(

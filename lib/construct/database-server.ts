@@ -31,7 +31,8 @@ export function engineOf({ engine }: RdsDatabase): OutboxEndpoint['engine'] | un
 /** @throws ConfigurationError if the engine or the endpoint is unknown, or the engine is not supported. */
 export function serverOf(database: RdsDatabase): DatabaseServer {
   const { path } = database.node
-  if (database.engine === undefined) refuse('cluster', `is ${path}, imported without its engine. Add "engine" to its attributes`)
+  if (database.engine === undefined)
+    refuse('cluster', `is ${path}, which was imported without its engine. Add "engine" to its attributes`)
   const engine = engineOf(database)
   if (engine === undefined)
     refuse('cluster', `is ${path}, whose engine is ${database.engine.engineType}. Use PostgreSQL or MySQL`)
@@ -52,7 +53,7 @@ function endpointOf(database: RdsDatabase): Endpoint {
     // The getter throws for a cluster that was imported without these attributes.
     refuse(
       'cluster',
-      `is ${database.node.path}, imported without its endpoint. Add "clusterEndpointAddress" and "port" to its attributes`,
+      `is ${database.node.path}, which was imported without its endpoint. Add "clusterEndpointAddress" and "port" to its attributes`,
     )
   }
 }

@@ -88,7 +88,7 @@ function estimateSetting(key: string, variable: string | undefined, value: unkno
   if (variable === directSettings.databaseUrl.env) return placeholders.databaseUrl
   if (variable === databaseSettings.resourceArn.env) return estimateText(value as string, placeholders.cluster)
   if (variable === databaseSettings.secretArn.env) return estimateText(value as string, placeholders.secret)
-  refuse(key, `is known only at deployment. It must be a value that is known at synthesis`)
+  refuse(key, `is an unresolved token. Specify a value that is known at synthesis`)
 }
 
 /** Replaces each value that is known only at deployment, or after a lookup, with its placeholder. */

@@ -28,7 +28,7 @@ export function installationNameOf({ node }: Construct): string {
 export function checkInstallationName(scope: Construct, installation: string, engine: OutboxPlace['engine']): void {
   const { postgres, mysql } = maxInstallationCharacters
   const problem =
-    `is "${installation}", ${installation.length} characters, which is too long for the database usernames derived from it. ` +
+    `is "${installation}" (${installation.length} characters), which is too long for the database usernames derived from it. ` +
     `Use at most ${postgres} characters on PostgreSQL or ${mysql} on MySQL`
   if (installation.length > (engine === 'mysql' ? mysql : postgres)) refuse('installation', problem)
   if (engine === undefined && installation.length > mysql) warn(scope, 'installationTooLongForMysql', `installation ${problem}`)

@@ -9,7 +9,7 @@ import { resourceBehind } from '../shared/resource-behind.js'
 import type { OutboxDestination } from './destination.js'
 import type { HandlerFunction } from './handler-function.js'
 
-const LATE = 'got its key from an aspect or an escape hatch'
+const LATE = 'uses a KMS key set by an aspect or an escape hatch'
 
 export function checkDestinationKey(
   scope: Construct,
@@ -21,9 +21,9 @@ export function checkDestinationKey(
   afterAspects(scope, () => {
     const key = finalKeyOf(isV2Bus ? resourceBehind(destination.arn) : destination.resource, destination.key)
     if (key === undefined || mayUse(relay.role, key)) return
-    const cure = isV2Bus ? 'Pass it to OutboxDestination.eventBusV2(bus, { key })' : grantAdvice(key, [relay])
+    const cure = isV2Bus ? 'Pass the key to OutboxDestination.eventBusV2(bus, { key })' : grantAdvice(key, [relay])
     Annotations.of(scope).addInfo(
-      `destinations.${name} ${LATE}. Its events wait unless the relay has access to that key. ${cure}`,
+      `destinations.${name} ${LATE}. Its events cannot be delivered unless the relay has access to that key. ${cure}`,
     )
   })
 }

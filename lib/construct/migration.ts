@@ -45,11 +45,14 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
 export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: string, schema: string): void {
   const { takeOverFrom, passwordRotation, connection } = props
   if (connection === 'direct-migration')
-    refuse('connection', 'is "direct-migration", but the schema is managed elsewhere, so there is no migration. Remove it')
+    refuse(
+      'connection',
+      'is "direct-migration", but the schema is managed elsewhere, so there is no migration. Remove the connection setting',
+    )
   if (takeOverFrom !== undefined)
     refuse(
       'takeOverFrom',
-      `is "${takeOverFrom}", but the schema is managed elsewhere. Remove it, keep the source that consumers expect, and run ` +
+      `is "${takeOverFrom}", but the schema is managed elsewhere. Remove takeOverFrom, set source to the value that consumers expect, and run ` +
         inSchema(
           `npx --no-install aurora-outbox-relay migrate --installation ${installation} --take-over-from ${takeOverFrom}`,
           schema,
@@ -59,6 +62,6 @@ export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: 
     refuse(
       'passwordRotation',
       `is ${passwordRotation.toDays()} days, but rotation requires the migrate function, which is not created when ` +
-        'the schema is managed elsewhere. Remove it, or set schemaManagement to "at-deployment"',
+        'the schema is managed elsewhere. Remove the rotation setting, or set schemaManagement to "at-deployment"',
     )
 }

@@ -138,6 +138,6 @@ export function allowTrafficToDestination(
   if (broker === undefined) return
   const problem = `but destinations.${name} has a security group, so the relay must run in a VPC`
   if (network === undefined) refuse('vpc', `is missing, ${problem}. Specify a VPC`)
-  if (!network.contains('relay')) refuse('connection', `is "direct-migration", ${problem}. Set it to "direct"`)
+  if (!network.contains('relay')) refuse('connection', `is "direct-migration", ${problem}. Set connection to "direct"`)
   for (const port of broker.ports) network.allowTo(broker.connections, port)
 }

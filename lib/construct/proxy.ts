@@ -20,7 +20,7 @@ export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: r
   if (resource?.defaultAuthScheme === 'IAM_AUTH')
     refuse(
       'proxy',
-      "has defaultAuthScheme IAM_AUTH, but the functions' database users have passwords. Remove proxy, or use one with secrets",
+      "has defaultAuthScheme IAM_AUTH, but the functions' database users have passwords. Remove proxy, or use a proxy that authenticates with secrets",
     )
   const advice = 'Events are not delivered until you do. See docs/reference/vpc.md'
   if (resource === undefined || Stack.of(resource) !== Stack.of(scope)) {

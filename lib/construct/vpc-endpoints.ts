@@ -19,7 +19,7 @@ import { HandlerFunction } from './handler-function.js'
 const purposes = {
   events: 'event buses',
   eventsv2: 'Custom Event Buses',
-  lambda: 'the functions invoke each other',
+  lambda: 'invocations between functions',
   'rds-data': 'the Data API',
   s3: "the migration's reply to CloudFormation",
   scheduler: 'wake-ups',

@@ -52,7 +52,7 @@ export function checkConsumerKeys(scope: Construct, { from, handler }: Consumer,
     const lateKey = finalKeyOf(queue, queue.encryptionMasterKey)
     if (lateKey === undefined || mayUse(handler.role, lateKey)) return
     Annotations.of(scope).addInfo(
-      `${queue.node.path} got its key from an aspect or an escape hatch. Events wait unless the handler has access to that key. ${CURE}`,
+      `${queue.node.path} uses a KMS key set by an aspect or an escape hatch. Events cannot be processed unless the handler has access to that key. ${CURE}`,
     )
   })
 }

@@ -31,7 +31,7 @@ export function droppedMetricOf(scope: Construct, from: IEventBus | ITopic, filt
   if (part === undefined)
     return new Metric({ namespace: 'AWS/SNS', metricName: SNS_METRIC, dimensionsMap: { TopicName }, ...options })
   Annotations.of(scope).addInfo(
-    `from is a topic in ${part} ${from.env[part]}, so this consumer has no alarm on dropped events. Create one there using the ` +
+    `from is a topic in ${part} ${from.env[part]}, so this consumer has no alarm on dropped events. Create an alarm in that ${part} using the ` +
       `topic's ${SNS_METRIC} metric`,
   )
   return undefined

@@ -28,7 +28,10 @@ const ONLY_SOME_KINDS: ReadonlyMap<string, string> = new Map([
   ['ownHeaders', "Only a destination of type kafka or debezium can omit the relay's built-in headers"],
   ['messageGroupId', 'Only a destination of type sqs or sns supports message groups'],
   ['sourceByType', 'Only a destination of type eventbridge (a classic bus) supports sourceByType'],
-  ['source', 'Set source next to destinations. To use multiple sources on a classic bus, set sourceByType on its destination'],
+  [
+    'source',
+    'Set source at the top level of the configuration. To use multiple sources on a classic bus, set sourceByType on its destination',
+  ],
 ])
 
 /** Suggests a fix for an unknown property. */
@@ -43,7 +46,7 @@ function adviceOnUnknown({ code, keys, input, inst }: z.core.$ZodRawIssue, liste
   if (key === 'fifo' && known.includes('order')) return 'For FIFO, set order to "fifo"'
   const meant = nearest(key, known)
   if (meant !== undefined) return `Did you mean ${meant}?`
-  return `Remove it; ${listedIn === undefined ? `the valid ones are ${known.join(', ')}` : `${listedIn} lists the valid ones`}`
+  return `Remove it. ${listedIn === undefined ? `Valid properties: ${known.join(', ')}` : `For valid properties, see ${listedIn}`}`
 }
 
 function namesIn(schema: unknown): readonly string[] {

@@ -21,7 +21,7 @@ export const serviceUserOptions = z.strictObject({
     .string()
     .regex(
       /^[a-z][a-z\d_]{0,31}$/,
-      'must be 1 to 32 lowercase letters, digits or _, begin with a letter, and be known at synthesis',
+      'must be 1 to 32 lowercase letters, digits or _, beginning with a letter, and cannot be an unresolved token',
     )
     .refine(
       (role) => !/^(pg_|rds|aws_|outbox_|(public|none)$)/.test(role),

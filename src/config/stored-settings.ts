@@ -57,7 +57,7 @@ export function joinSettings(parts: readonly string[]): StoredSettings {
   const bodies = parts.map((part, index) => {
     const expected = header(revision, index, parts.length)
     if (!part.startsWith(expected))
-      throw new OutboxError('SecretInvalid', 'their secrets were not written by the same deployment')
+      throw new OutboxError('SecretInvalid', 'the secrets that contain the settings were not written by the same deployment')
     return part.slice(expected.length)
   })
   const entries = bodies

@@ -132,7 +132,7 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     byDestination: false,
     whenIdle: false,
     meaning:
-      '1 if a setting is keeping records out of the database log, otherwise 0. Emitted only with Debezium, including when idle',
+      '1 if a setting prevents records from being written to the database log, otherwise 0. Emitted only with Debezium, including when idle',
   },
   ReplicationSlotDown: {
     unit: 'Count',

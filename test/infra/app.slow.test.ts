@@ -167,6 +167,6 @@ describe('configuration errors of the CDK app', { timeout: 300_000 }, () => {
     writeFileSync(file, '{ "installation": ')
     const { code, stderr } = await app({ config: file })
     expect(code).toBe(1)
-    expect(stderr).toMatch(/^Configuration error: \S*broken\.json:1:19: the file is not JSON \(.*\)\n$/)
+    expect(stderr).toMatch(/^Configuration error: \S*broken\.json:1:19: the file is not valid JSON \(.*\)\n$/)
   })
 })

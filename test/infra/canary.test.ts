@@ -167,11 +167,11 @@ describe('the interval of the canary', () => {
     expect(refusal({ canaryInterval: Duration.seconds(90) })).toBe(`canaryInterval is 1.5 minutes, ${allowed}`)
     expect(refusal({ canaryInterval: Duration.hours(2) })).toBe(`canaryInterval is 120 minutes, ${allowed}`)
     expect(refusal({ profile: 'drain', canaryInterval: Duration.minutes(5) })).toBe(
-      'canaryInterval is 5 minutes, but with the "drain" profile, the canary runs with the relay every 10 minutes so that the cluster can pause. Remove it',
+      'canaryInterval is 5 minutes, but with the "drain" profile, the canary runs with the relay every 10 minutes so that the cluster can pause. Remove this setting',
     )
     expect(refusal({ canaryInterval: Duration.minutes(60) })).toBe('accepted')
     expect(refusal({ canaryInterval: Duration.minutes(60), canary: undefined })).toBe(
-      'canaryInterval is 60 minutes, but the canary is off. Remove it, or set canary to "on"',
+      'canaryInterval is 60 minutes, but the canary is off. Remove this setting, or set canary to "on"',
     )
   })
 })

@@ -46,7 +46,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a number that is not there',
     { relay: { batchSize: 10 } },
-    'relay.batchSize is not a valid property. Remove it; docs/reference/configuration.md lists the valid ones',
+    'relay.batchSize is not a valid property. Remove it. For valid properties, see docs/reference/configuration.md',
   ],
   ['a number as text', { relay: { claimRows: '100' } }, 'relay.claimRows must be a number. Seen: "100"'],
   [
@@ -93,12 +93,12 @@ const mistakes: readonly Mistake[] = [
   [
     'passwords that nobody would rotate',
     { schemaManagement: 'managed-elsewhere', passwordRotationDays: 7 },
-    'passwordRotationDays is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove it, or set schemaManagement to "at-deployment"',
+    'passwordRotationDays is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove the rotation setting, or set schemaManagement to "at-deployment"',
   ],
   [
     'a take-over where nothing migrates',
     { schemaManagement: 'managed-elsewhere', takeOverFrom: 'shop' },
-    'takeOverFrom is "shop", but the schema is managed elsewhere. Remove it, keep the source that consumers expect, and run npx --no-install aurora-outbox-relay migrate --installation orders --take-over-from shop',
+    'takeOverFrom is "shop", but the schema is managed elsewhere. Remove takeOverFrom, set source to the value that consumers expect, and run npx --no-install aurora-outbox-relay migrate --installation orders --take-over-from shop',
   ],
   [
     'a role for a permissions boundary',
@@ -115,7 +115,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a rhythm for a canary that is off',
     { canaryMinutes: 10 },
-    'canaryMinutes is 10 minutes, but the canary is off. Remove it, or set canary to "on"',
+    'canaryMinutes is 10 minutes, but the canary is off. Remove this setting, or set canary to "on"',
   ],
   ['a canary once in a blue moon', { canaryMinutes: 90 }, 'canaryMinutes must be at most 60. Seen: 90'],
   ['a threshold as text', { alarms: { relayErrors: '3' } }, 'alarms.relayErrors must be a number. Seen: "3"'],

@@ -171,12 +171,12 @@ describe('an unusable cluster', () => {
     [
       'imported without its secret',
       (stack) => ({ cluster: imported(stack, { secret: undefined }), databaseName: 'shop' }),
-      'cluster is shop/Database, imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes with credentials for a user that can create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). If you use DatabaseCluster.fromLookup, specify cluster: { clusterArn: cluster.clusterArn, secret, database }',
+      'cluster is shop/Database, which was imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes with credentials for a user that can create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). If you use DatabaseCluster.fromLookup, specify cluster: { clusterArn: cluster.clusterArn, secret, database }',
     ],
     [
       'imported with an ARN for a secret',
       (stack) => ({ cluster: imported(stack, { secret: secretArn as unknown as ISecret }), databaseName: 'shop' }),
-      `cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). Seen: "${secretArn}"`,
+      `cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Seen: "${secretArn}"`,
     ],
     [
       'imported, with databases that nobody knows',
@@ -213,7 +213,7 @@ describe('an unusable cluster', () => {
     const stack = otherStack()
     outboxOn(stack, serverless(stack, { enableDataApi: undefined }))
     expect(() => Template.fromStack(stack)).toThrow(
-      '[shop/Outbox] cluster is shop/Database, whose Data API is disabled, but the relay requires it. Add "enableDataApi: true" to the cluster',
+      '[shop/Outbox] cluster is shop/Database, which does not have the Data API enabled. Add "enableDataApi: true" to the cluster',
     )
     const other = otherStack()
     outboxOn(other, imported(other, { dataApiEnabled: undefined }), { databaseName: 'shop' })
@@ -230,7 +230,7 @@ const postgres = (version: string): DatabaseClusterProps['engine'] =>
 
 describe('the requirements of the Data API', () => {
   it.each<[string, Partial<DatabaseClusterProps>]>([
-    ['whose writer is a db.t3.medium', { writer: ClusterInstance.provisioned('Writer') }],
+    ['which has a writer of class db.t3.medium', { writer: ClusterInstance.provisioned('Writer') }],
     ['3.04.0 does not support the Data API. Use 8.0.mysql_aurora.3.07.0', { engine: mysql('8.0.mysql_aurora.3.04.0') }],
     ['13.9 does not support the Data API. Use 13.11', { engine: postgres('13.9') }],
     ['12.22 does not support the Data API', { engine: postgres('12.22') }],
@@ -279,7 +279,7 @@ describe('the rules that depend on the engine', () => {
 
   it('allow a longer installation name on PostgreSQL', () => {
     expect(() => install(mysql('8.0.mysql_aurora.3.07.0'), 'o'.repeat(23))).toThrow(
-      '23 characters, which is too long for the database usernames',
+      '(23 characters), which is too long for the database usernames',
     )
     expect(() => install(postgres('17.4'), 'o'.repeat(54))).toThrow('Use at most 53 characters on PostgreSQL or 22 on MySQL')
     expect(install(postgres('17.4'), 'o'.repeat(53))).toEqual([])

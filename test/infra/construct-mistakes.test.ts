@@ -28,7 +28,7 @@ describe("the construct's props", () => {
     [
       'an alarm after half a second',
       { alarms: { backlogAge: Duration.millis(500) } },
-      'alarms.backlogAge is 0.5 s, but must be a whole number of seconds, at least 1',
+      'alarms.backlogAge is 0.5 s, but must be a positive whole number of seconds',
     ],
     ...([Duration.days(1001), Duration.hours(36)] as const).map(
       (passwordRotation) =>
@@ -51,7 +51,7 @@ describe("the construct's props", () => {
     [
       'passwords that nobody would rotate',
       { schemaManagement: 'managed-elsewhere', passwordRotation: Duration.days(7) },
-      'passwordRotation is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove it, or set schemaManagement to "at-deployment"',
+      'passwordRotation is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove the rotation setting, or set schemaManagement to "at-deployment"',
     ],
     [
       'events that are gone before a writer can ask for them',
@@ -98,7 +98,7 @@ describe("the construct's props", () => {
 describe("the construct's props in plain JavaScript", () => {
   const secretArn = 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop-a1B2c3'
   const { cluster, destinations } = propsOf(otherStack(), {})
-  const allowed = 'the valid ones are installation, cluster, databaseName, destinations, routes'
+  const allowed = 'Valid properties: installation, cluster, databaseName, destinations, routes'
   const mistakes: readonly (readonly [mistake: string, changes: object, message: string])[] = [
     [
       'no cluster',
@@ -113,12 +113,12 @@ describe("the construct's props in plain JavaScript", () => {
     [
       'an ARN for a secret',
       { cluster: { ...cluster, secret: secretArn } },
-      `cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). Seen: "${secretArn}"`,
+      `cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Seen: "${secretArn}"`,
     ],
     [
       'a password for a secret, which is shown to nobody',
       { cluster: { ...cluster, secret: 'hush' } },
-      'cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). Seen: a string',
+      'cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Seen: a string',
     ],
     [
       'a name for the ARN of a cluster',
@@ -128,26 +128,26 @@ describe("the construct's props in plain JavaScript", () => {
     [
       'a property of the cluster that there is not',
       { cluster: { ...cluster, colour: 'blue' } },
-      'cluster.colour is not a valid property. Remove it; the valid ones are clusterArn, secret, database',
+      'cluster.colour is not a valid property. Remove it. Valid properties: clusterArn, secret, database',
     ],
     ['a misspelt property', { destination: {} }, 'destination is not a valid property. Did you mean destinations?'],
-    ['a property that there is not', { colour: 'blue' }, `colour is not a valid property. Remove it; ${allowed}`],
+    ['a property that there is not', { colour: 'blue' }, `colour is not a valid property. Remove it. ${allowed}`],
     [
       'a property of the alarms that there is not',
       { alarms: { colour: 'red' } },
-      'alarms.colour is not a valid property. Remove it; the valid ones are backlogAge, relayErrors, topic, email, runbookUrl',
+      'alarms.colour is not a valid property. Remove it. Valid properties: backlogAge, relayErrors, topic, email, runbookUrl',
     ],
     ['a number for a duration', { tick: 5 }, 'tick must be a Duration, such as Duration.minutes(5). Seen: 5'],
     ['an unknown profile', { profile: 'fast' }, 'profile must be one of "continuous", "drain", "on-demand". Seen: "fast"'],
     [
       'an ARN for a queue',
       { destinations: { orders: 'arn:aws:sqs:eu-central-1:111122223333:orders' } },
-      'destinations.orders must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<its ARN>"). Seen: "arn:aws:sqs:eu-central-1:111122223333:orders"',
+      'destinations.orders must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<ARN>"). Seen: "arn:aws:sqs:eu-central-1:111122223333:orders"',
     ],
     [
       "a webhook's URL, which may have a token, for a destination",
       { destinations: { partner: 'https://example.com/hooks/token' } },
-      'destinations.partner must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<its ARN>"). Seen: a string',
+      'destinations.partner must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<ARN>"). Seen: a string',
     ],
     [
       'a destination with a space in its name',
@@ -182,7 +182,7 @@ describe("the construct's props in plain JavaScript", () => {
     expect(() => outbox.grantWrite(service, secretArn as unknown as ISecret)).toThrow(
       new ConfigurationError(
         'userSecret',
-        `userSecret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). Seen: "${secretArn}"`,
+        `userSecret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Seen: "${secretArn}"`,
       ),
     )
   })
@@ -240,7 +240,7 @@ describe('a warning', () => {
     expect(warnings(stack)).toEqual([
       'destinations.shipping is FIFO, which only preserves order among events with the same ordering key. Set an ordering key on each event. ' +
         'Set onFailure on its route to silence this warning. With "block", a failed event blocks later events with the same key. ' +
-        `With "skip", they are delivered without it. For example routes: [{ eventType: '*', to: 'shipping', onFailure: 'block' }] [ack: aurora-outbox-relay:fifoWithoutOrderingKey]`,
+        `With "skip", they are delivered without it. Example: routes: [{ eventType: '*', to: 'shipping', onFailure: 'block' }] [ack: aurora-outbox-relay:fifoWithoutOrderingKey]`,
     ])
   })
 

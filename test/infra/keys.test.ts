@@ -268,7 +268,7 @@ describe('the destinations and the queue of failed invocations', () => {
   )('with $way and a key $kind get $expected', ({ way, kind, keyIn, expected }) => {
     const stack = otherStack()
     encrypt(stack, way, keyIn(stack), (prop) => build(stack, prop))
-    expect(levelsOf(stack, /destinations\.\w+ got its key|failed invocations/)).toBe(expected)
+    expect(levelsOf(stack, /destinations\.\w+ uses a KMS key set|failed invocations/)).toBe(expected)
     expect(usesKey(stack, 'OutboxRelay', 'kms:GenerateDataKey')).toBe(expected === '' && kind !== 'that AWS manages')
     // SQS refuses a queue with both kinds of encryption.
     const { Properties } = resource(Template.fromStack(stack), 'AWS::SQS::Queue', 'OutboxFailedInvocations')

@@ -55,7 +55,7 @@ const createdCluster = z.strictObject({
   ),
   backupRetentionDays: property(
     z.number().int().min(1).max(35),
-    'How long backups are kept',
+    'How long to keep backups, in days',
     String(clusterDefaults.backupRetentionDays),
   ),
   keyArn: property(
@@ -89,7 +89,7 @@ export const clusterSchema = z.strictObject({
   secretArn: property(
     arn(
       /^arn:[^:]+:secretsmanager:[^:]+:\d{12}:secret:.+-[A-Za-z0-9]{6}$/,
-      'a secret, complete with its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf)',
+      'a secret, including its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf)',
     ),
     'The secret for the master user or a user with [the same permissions](security.md#master-user-privileges)',
     'required without `create`',

@@ -15,7 +15,7 @@ const syntaxProblems: Partial<Record<ReturnType<typeof printParseErrorCode>, str
   PropertyNameExpected: 'expected a property name in double quotes',
   ValueExpected: 'expected a value',
   ColonExpected: 'expected ":"',
-  CommaExpected: 'expected "," before this',
+  CommaExpected: 'expected "," before this position',
   CloseBraceExpected: 'expected "}"',
   CloseBracketExpected: 'expected "]"',
   EndOfFileExpected: 'expected the end of the file',
@@ -23,7 +23,7 @@ const syntaxProblems: Partial<Record<ReturnType<typeof printParseErrorCode>, str
   UnexpectedEndOfNumber: 'the number is incomplete',
   UnexpectedEndOfComment: 'the comment has no closing "*/"',
   UnexpectedEndOfString: 'the string has no closing quote on this line',
-  InvalidUnicode: 'the string has \\u without four hexadecimal digits',
+  InvalidUnicode: '\\u must be followed by four hexadecimal digits',
   InvalidEscapeCharacter: 'the string has an invalid escape; write a backslash as \\\\',
   InvalidCharacter: 'the string has a control character; write a tab as \\t',
 }
@@ -105,7 +105,7 @@ export class ConfigDocument {
         },
         onError: (code, offset) => {
           const problem = syntaxProblems[printParseErrorCode(code)] ?? describeUnexpected(text.codePointAt(offset) ?? 0)
-          refuseAt(offset, `the file is not JSON (${problem})`)
+          refuseAt(offset, `the file is not valid JSON (${problem})`)
         },
       },
       options,

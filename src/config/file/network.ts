@@ -4,7 +4,7 @@ import { property, securityGroupId, subnetId, vpcId } from '../../destinations/s
 const host = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$/, 'must be a host name, without a scheme or port')
 const openedGroup = property(
   securityGroupId,
-  'Its security group. The stack adds a rule that allows the functions to connect',
+  'The security group of the database or proxy. The stack adds a rule that allows the functions to connect',
   'none',
 )
 
@@ -19,7 +19,7 @@ export const networkSchema = z.strictObject({
   securityGroupIds: property(
     z.array(securityGroupId).min(1, 'must contain at least 1 security group').max(5, 'must contain at most 5 security groups'),
     "The functions' security groups. The stack does not change their outbound rules",
-    'a new one',
+    'a new security group',
   ),
 })
 

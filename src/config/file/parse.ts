@@ -108,7 +108,7 @@ function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: 
     if (existing[name] !== undefined)
       refuse(
         `cluster.${name}`,
-        'applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove it',
+        'applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove this property',
       )
   if (!/^[A-Za-z][A-Za-z0-9_]{0,62}$/.test(existing.database))
     refuse(
@@ -127,7 +127,7 @@ function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: 
   if (minCapacity === 0 && create.logicalReplication === 'on')
     refuse(
       'cluster.create.minCapacity',
-      'is 0 to allow the cluster to pause, but cluster.create.logicalReplication keeps it from pausing. Set it to 0.5',
+      'is 0 to allow the cluster to pause, but cluster.create.logicalReplication keeps it from pausing. Set minCapacity to 0.5',
     )
   if (minCapacity === 0 && (profile ?? stackSettings.profile.default) === 'continuous')
     refuse(

@@ -34,18 +34,22 @@ const tags = z
       ),
     z.string().regex(/^[\p{L}\p{N} _.:/=+@-]{0,256}$/u, 'must be at most 256 letters, digits, spaces or any of "_.:/=+-@"'),
   )
-  .refine((all) => Object.keys(all).length <= 50, 'must be at most 50 tags')
+  .refine((all) => Object.keys(all).length <= 50, 'must contain at most 50 tags')
 
 /** The configuration of one installation, from `cdk.json` or `-c config=FILE`. */
 export const stackConfigSchema = z.strictObject({
-  $schema: property(z.string(), 'The path of `config.schema.json`, for your editor. It has no other effect', 'none'),
+  $schema: property(
+    z.string(),
+    'The path to `config.schema.json`. Used only for validation and completion in your editor',
+    'none',
+  ),
   installation: property(
     databaseSettings.installation.parse,
     'The name of the installation. The stack, database users, metrics and logs are named after it',
     'required',
     `letters, digits, "-" or "_": up to ${maxInstallationCharacters.postgres} on PostgreSQL and ${maxInstallationCharacters.mysql} on MySQL`,
   ),
-  cluster: property(clusterSchema, 'An existing cluster, or a new one. A relay process does not need it', 'required'),
+  cluster: property(clusterSchema, 'The cluster to use or create. Optional for a relay process', 'required'),
   destinations: property(
     z
       .record(destinationName, destinationConfigSchema)
@@ -56,7 +60,7 @@ export const stackConfigSchema = z.strictObject({
   routes: property(
     routesSchema,
     'Rules such as `{"eventType": "Order*", "to": ["orders", "bus"], "onFailure": "block"}`. The first match applies. With `skip`, a failed event does not block its ordering key',
-    'everything goes to the only destination',
+    'all events go to the only destination',
   ),
   ...fileProperties(stackSettings),
   network: property(
@@ -67,7 +71,7 @@ export const stackConfigSchema = z.strictObject({
   alarms: property(
     z.strictObject(fileProperties(alarmSettings)),
     'Alarm thresholds and notifications',
-    'the defaults of its properties',
+    'the default for each property',
   ),
   permissionsBoundaryArn: property(
     arn(/^arn:[^:]+:iam::(\d{12}|aws):policy\/.+$/, 'an IAM policy (arn:aws:iam::<account>:policy/<name>)'),

@@ -41,7 +41,7 @@ export async function serveHttp(
     await once(server.listen(port, host || '127.0.0.1'), 'listening')
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException
-    const advice = code === 'EADDRINUSE' ? '. Choose another port, or 0 for any free one' : ''
+    const advice = code === 'EADDRINUSE' ? '. Choose another port, or specify 0 to use any free port' : ''
     throw new ConfigurationError('--port', `cannot listen on ${host}, port ${port}: ${code ?? message}${advice}`, { cause })
   }
   const { address, family, port: actual } = server.address() as AddressInfo

@@ -45,7 +45,9 @@ export function findObstacles(
   const losesRecords = slot !== null && slot.state !== 'active' && slot.state !== 'inactive'
   return [
     ...(servesNothing
-      ? ['none of the destinations in this file has been migrated. If the file is current, run "outbox migrate --config" with it']
+      ? [
+          'none of the destinations in this file has been migrated. If the file is up to date, apply it using "outbox migrate --config"',
+        ]
       : []),
     ...OBSTACLES.filter(([name]) => measured(name) > 0).map(([, text]) => text),
     ...(losesRecords

@@ -80,7 +80,10 @@ function resourceOf({ resource, onIgnored }: OtlpSdkOptions): Resource {
   // The detector silently drops the whole variable if one of its entries is malformed.
   const hasEntries = /[^\s,]/.test((process.env['OTEL_RESOURCE_ATTRIBUTES'] ?? '').replace(/(^|,)\s*service\.name=[^,]*/, ''))
   if (hasEntries && Object.keys(detected.attributes).every((name) => name === 'service.name'))
-    onIgnored('OTEL_RESOURCE_ATTRIBUTES', 'it must be a list such as name=value,other=value, with "," and "=" percent-encoded')
+    onIgnored(
+      'OTEL_RESOURCE_ATTRIBUTES',
+      'the value must be a list such as name=value,other=value, with "," and "=" percent-encoded',
+    )
   return defaultResource().merge(resourceFromAttributes(resource)).merge(detected)
 }
 
@@ -88,5 +91,5 @@ function resourceOf({ resource, onIgnored }: OtlpSdkOptions): Resource {
 function reasonOf(error: Error | undefined): string {
   const { code } = (error ?? {}) as { readonly code?: unknown }
   if (typeof code === 'number') return `the collector responded with HTTP ${code}`
-  return typeof code === 'string' ? `the request failed with ${code}` : 'the collector is overloaded, or did not respond in time'
+  return typeof code === 'string' ? `the request failed with ${code}` : 'the collector is overloaded or did not respond in time'
 }

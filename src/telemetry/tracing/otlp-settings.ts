@@ -44,12 +44,13 @@ export function readOtlpSettings(environment: Environment, onIgnored: OnIgnored)
   if (url === undefined || protocol === undefined || tls === undefined) return undefined
 
   if (sampler !== undefined && !sampler.startsWith('parentbased_'))
-    onIgnored('OTEL_TRACES_SAMPLER', `it is "${sampler}", but the relay always follows the writer's sampling decision`)
+    onIgnored('OTEL_TRACES_SAMPLER', `the value is "${sampler}", but the relay always follows the writer's sampling decision`)
   const headers = readOption('HEADERS')
   if (headers?.value.split(',').some((pair) => pair.trim() !== '' && !/^[^=]+=./.test(pair)) === true)
-    onIgnored(headers.name, 'it must be a list such as name=value,other=value. Malformed entries are ignored')
+    onIgnored(headers.name, 'the value must be a list such as name=value,other=value. Malformed entries are ignored')
   for (const name of Object.keys(environment)) {
-    if (NOT_SUPPORTED.test(name) && read(name) !== undefined) onIgnored(name, "the relay's exporter does not support it")
+    if (NOT_SUPPORTED.test(name) && read(name) !== undefined)
+      onIgnored(name, "the relay's exporter does not support this variable")
   }
   return { url, protocol, tls }
 }
@@ -65,7 +66,7 @@ function includesOtlp({ name, value }: Variable, onIgnored: OnIgnored): boolean 
 function urlOf(endpoint: Variable | undefined, onIgnored: OnIgnored): string | undefined {
   if (endpoint === undefined) return `${DEFAULT_ENDPOINT}/v1/traces`
   if (!/^https?:\/\//i.test(endpoint.value) || !URL.canParse(endpoint.value)) {
-    onIgnored(endpoint.name, `it must be an http:// or https:// URL, such as ${DEFAULT_ENDPOINT}. ${NO_EXPORT}`)
+    onIgnored(endpoint.name, `the value must be an http:// or https:// URL, such as ${DEFAULT_ENDPOINT}. ${NO_EXPORT}`)
     return undefined
   }
   const url = new URL(endpoint.value)
@@ -78,7 +79,7 @@ function protocolOf(variable: Variable | undefined, onIgnored: OnIgnored): OtlpS
   const protocol = variable.value.toLowerCase()
   if (protocol === 'http/protobuf' || protocol === 'http/json') return protocol
   const allowed = 'It must be http/protobuf or http/json, which collectors usually accept on port 4318'
-  onIgnored(variable.name, `it is "${variable.value}". ${allowed}. ${NO_EXPORT}`)
+  onIgnored(variable.name, `the value is "${variable.value}". ${allowed}. ${NO_EXPORT}`)
   return undefined
 }
 
@@ -93,7 +94,10 @@ function readTlsFiles(
     try {
       files[option] = readFileSync(variable.value)
     } catch (error) {
-      onIgnored(variable.name, `it must be the path of a readable file (${(error as NodeJS.ErrnoException).code}). ${NO_EXPORT}`)
+      onIgnored(
+        variable.name,
+        `the value must be the path of a readable file (${(error as NodeJS.ErrnoException).code}). ${NO_EXPORT}`,
+      )
       return undefined
     }
   }

@@ -60,7 +60,7 @@ export class RelayTracing {
     ended.abort()
     if (!isLate) return
     this.#waitsAgainAtMs = clock.nowMs() + NO_WAIT_MS
-    this.#onLost(`the collector could not be reached, or did not respond, within ${FLUSH_TIMEOUT_MS} ms`)
+    this.#onLost(`the collector could not be reached or did not respond within ${FLUSH_TIMEOUT_MS} ms`)
   }
 
   /** Flushes queued spans and drops any that remain. */

@@ -40,9 +40,13 @@ describe('a configuration file', () => {
   })
 
   it.each([
-    ['no contents', '', ':1:1: the file is not JSON (expected a value)'],
-    ['a missing comma', '{\r\n "relays": 1\r\n "source": "a" }', ':3:2: the file is not JSON (expected "," before this)'],
-    ['curly quotes', '{ “source”: 1 }', ':1:3: the file is not JSON (unexpected U+201C; names and strings need straight'],
+    ['no contents', '', ':1:1: the file is not valid JSON (expected a value)'],
+    [
+      'a missing comma',
+      '{\r\n "relays": 1\r\n "source": "a" }',
+      ':3:2: the file is not valid JSON (expected "," before this position)',
+    ],
+    ['curly quotes', '{ “source”: 1 }', ':1:3: the file is not valid JSON (unexpected U+201C; names and strings need straight'],
     ['a Latin-1 value', Buffer.from('{\n"source": "ö"}', 'latin1'), ':2:11: this string is neither UTF-8 nor UTF-16'],
     ['a wrong value', '{ "relays": 9,\n "relay": {} }', ':1:3: relays must be at most 8'],
     ['a wrong item', '{"routes": [{"eventType": "a", "to": "b"},\n {"to": 1, "eventType": "b"}]}', ':2:3: routes[1].to must be'],

@@ -38,12 +38,12 @@ describe('the configuration file of a deployment, in the local stack', () => {
 
   const sqs = { type: 'sqs', create: {} }
   it.each<[string, unknown, string]>([
-    ['is not JSON', '{', 'the file is not JSON ('],
+    ['is not JSON', '{', 'the file is not valid JSON ('],
     ['is no object', [], 'config must be an object. Seen: []'],
     [
       'has a number at the wrong place',
       { maxAttempts: 3 },
-      'maxAttempts is not a valid property. Remove it; docs/reference/configuration.md lists the valid ones',
+      'maxAttempts is not a valid property. Remove it. For valid properties, see docs/reference/configuration.md',
     ],
     ['has a value out of range', { relay: { maxAttempts: 0 } }, 'relay.maxAttempts must be at least 1. Seen: 0 (attempts)'],
     [
