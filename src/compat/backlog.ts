@@ -9,17 +9,17 @@ import { isConfiguration, plainCode } from '../destinations/shared/fault-codes.j
 export interface TotalBacklog {
   /** The greatest `ageSeconds` of any destination. */
   readonly ageSeconds: number
-  /** The sum of `due`. */
+  /** The number of due events across all destinations. */
   readonly depth: number
-  /** The sum of `scheduled`. */
+  /** The number of scheduled events across all destinations. */
   readonly scheduled: number
-  /** The sum of `retrying`. */
+  /** The number of events that are being retried, across all destinations. */
   readonly backingOff: number
   /** The number of due events at destinations that are down or paused. */
   readonly held: number
-  /** The sum of `failed`. */
+  /** The number of failed events across all destinations. */
   readonly failed: number
-  /** The sum of `blockedKeys`. */
+  /** The number of blocked ordering keys across all destinations. */
   readonly blockedKeys: number
   /** The greatest `oldestFailedSeconds` of any destination. */
   readonly oldestFailedSeconds: number

@@ -17,7 +17,7 @@ export function upgradeConfig(config: unknown): Upgraded<unknown> {
   return upgrade
 }
 
-/** Returns whether any key is deprecated. */
+/** Converts the deprecated keys and returns whether any were found. */
 function upgradeKeys(upgrade: SettingsUpgrade): boolean {
   upgrade.routeDefault('default')
   upgrade.upgradeSections()

@@ -16,7 +16,7 @@ export interface Publishers {
    * @param ownAccount - the account that the relay runs in, if known
    */
   open(telemetry: Telemetry, ownAccount: string | undefined): Promise<ReadonlyMap<string, Publisher>>
-  /** Closes the sockets that must not outlive a run. */
+  /** Closes the Kafka, RabbitMQ and webhook sockets after a run because they wouldn't survive a Lambda freeze. */
   close(): Promise<void>
 }
 

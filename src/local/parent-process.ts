@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { commandOf, isAlive } from './server/processes.js'
 
-/** How long a stack may outlive the process that started it. */
+/** How often to check whether the parent process is still running. */
 const lookEveryMs = 500
 
 /**

@@ -114,7 +114,8 @@ async function preview({ action, filter, options, database, schema, terminal }: 
 /** Bounds the filter so that an event can't match twice if it fails or is delivered again while the command runs. */
 async function boundedFilter({ action, filter, options, database, schema }: Run): Promise<ActionFilter> {
   const bounded = { ...filter, untilMs: Math.min(filter.untilMs ?? Infinity, (await databaseNowMs(database)) + 1) }
-  // Scheduled events are due after this moment, and a discarded event cannot match twice.
+  // Don't bound a discard of scheduled events. The bound would exclude them because they're due in the future, and a discarded
+  // event can't match twice anyway.
   if (action === 'discard' && filter.status === 'scheduled') return filter
   if (action !== 'replay') return bounded
   if (options.yes === undefined && (await previewAction(database, schema, { action, filter: bounded })).keys > 0)

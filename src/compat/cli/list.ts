@@ -9,7 +9,7 @@ import { addAlias, addHiddenFlag, addValues } from './flags.js'
 import { findBlockedKeys, findUnqueuedEvents, type BlockedKey, type EventKey, type Source } from './queries.js'
 import { withSource } from './source.js'
 
-/** A list that only the first release had. */
+/** An `outbox list` mode that's kept only for compatibility with the first release. */
 interface LegacyList<Row> {
   readonly flag: string
   readonly filters: readonly (keyof FilterOptions)[]

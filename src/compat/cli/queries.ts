@@ -34,10 +34,13 @@ export interface BlockedKey {
   readonly waiting: number
 }
 
-/** Fits the Data API's 1 MiB response limit even if every event has 8 kB of double-escaped headers. */
+/**
+ * The number of events to read per call. The response stays within the Data API's 1 MiB limit even if every event has 8 kB of
+ * double-escaped headers.
+ */
 const EVENTS_PER_CALL = 25
 
-/** The number of events to scan per statement. Each event requires two lookups. */
+/** The number of events that `findUnqueuedEvents` scans per statement. Each requires a queue lookup and a receipt lookup. */
 const PAGE_EVENTS = 250_000
 
 const epochMs = (column: string): string =>
@@ -54,7 +57,7 @@ async function select<Row = Fields>(
   return rows.map((row) => JSON.parse(text(row, 'fields')) as Row)
 }
 
-/** Returns one object for each key, in the same order. */
+/** Returns the legacy JSON fields for each event in `keys`, in the same order. */
 export async function readEvents(source: Source, keys: readonly EventKey[]): Promise<Fields[]> {
   const outbox = quotedSchema(source.schema)
   const query = `

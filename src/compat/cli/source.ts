@@ -19,7 +19,10 @@ export async function withSource<Result>(
   )
 }
 
-/** Redirects `--schema public` to the schema used after a takeover, unless `public` contains a current outbox. */
+/**
+ * Redirects `--schema public` to `outbox`, where the upgrade moves the first release's data. Does nothing if `public` contains a
+ * current outbox.
+ */
 export async function followMovedSchema(command: Command, terminal: Terminal): Promise<void> {
   const { schema = terminal.environment[databaseSettings.schema.env], print } = command.opts<{ schema?: string; print?: true }>()
   const connects = print === undefined && command.options.some(({ long }) => long === '--schema')

@@ -75,7 +75,7 @@ function postgresProperties(name: string, database: string, schema: string, slot
     'publication.autocreate.mode': 'disabled',
     // Fail if the slot was recreated. Otherwise, the connector would skip the missed changes without triggering an alarm.
     'offset.mismatch.strategy': 'trust_offset',
-    // A slot advances only when its publication has changes.
+    // Write a row on each heartbeat because a replication slot advances only when its publication has changes.
     'heartbeat.action.query': `SELECT "${schema}".hand_over_records('__debezium-heartbeat.${name}', '[{"value": "{}"}]')`,
     'database.dbname': database,
     'database.port': '5432',

@@ -7,7 +7,7 @@ import { checkRecordOptions, recordProperties } from '../shared/kafka-options.js
 import { defineKind, commonProperties } from '../shared/kind.js'
 import { MAX_MAPPED_HEADERS } from './shape.js'
 
-/** Below Kafka's default limits of about 1 MiB because a rejected record stops the connector. */
+/** The maximum record size. It's below Kafka's default of about 1 MiB because a rejected record stops the connector. */
 export const MAX_RECORD_BYTES = 1_000_000
 
 /** Header names appear in the connector configuration, where "," separates list items and "${" starts a variable. */

@@ -8,7 +8,7 @@ import type { ShapedFeedRecord } from '../../core/model/debezium.js'
 import { OWN_RECORD_HEADERS, type RecordOptions } from '../shared/kafka-options.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
 
-/** Limited by the feed's `header_1` to `header_8` columns. */
+/** The maximum number of mapped headers. The `debezium_feed` table stores them in columns `header_1` to `header_8`. */
 export const MAX_MAPPED_HEADERS = 8
 
 /**
@@ -35,7 +35,7 @@ export function layoutOf(options: RecordOptions): string {
   return createHash('sha256').update(columnOrderOf(options).join(' ')).digest('hex').slice(0, 8)
 }
 
-/** Returns a function that turns the records of a shaped destination into rows of the feed. */
+/** Returns a function that converts Kafka records to `debezium_feed` rows, for destinations where `isShaped` is true. */
 export function feedShaper(options: RecordOptions): (record: KafkaRecord) => ShapedFeedRecord {
   const layout = layoutOf(options)
   const mappedNames = columnOrderOf(options)

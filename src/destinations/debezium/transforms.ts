@@ -63,7 +63,7 @@ export function transformProperties(shaped: readonly RecordOptions[]): Propertie
     'value.converter.delegate.converter.type': STRING_CONVERTER,
     // Envelope fields make the router output a struct. Later steps extract the headers and value from it.
     'transforms.outbox.table.fields.additional.placement': [OWN_PLACEMENTS, ...columns.map((name) => `${name}:envelope`)].join(),
-    // The log may still hold rows from before the migration that added the columns.
+    // Tolerate missing columns because the database log may still contain rows written before those columns were added.
     'transforms.outbox.table.fields.additional.error.on.missing': 'false',
     'predicates.traced.pattern': '.*/(traced|.{8}-[01]{3}1[01]*)',
     'transforms.topic.regex': `(.*)/(?:traced|(?:${[...layouts.keys()].join('|')})-[01]*)`,

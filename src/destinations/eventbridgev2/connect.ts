@@ -63,7 +63,8 @@ export const connect: Connect<EventBridgeV2Destination> = (destination, { source
     async preflight() {
       await load()
     },
-    // This check only feeds the alarm. Unlike a classic bus, a missing Custom Event Bus rejects events, so sending is safe.
+    // This check only raises the missing-destination alarm. There's no need to stop publishing because, unlike a classic bus, a
+    // missing Custom Event Bus returns an error.
     async describe(abortSignal) {
       const { sdk, client } = await load()
       const { EventBusArn } = await client.send(new sdk.DescribeEventBusCommand({ EventBusArn: eventBusArn }), { abortSignal })

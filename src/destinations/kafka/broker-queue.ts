@@ -4,7 +4,9 @@ import { Signal } from '../../core/model/concurrency.js'
 
 /** The maximum total size of pipelined requests. Large enough to hide network latency, but small enough to limit duplicates. */
 const MAX_PIPELINED_BYTES = 65_536
-/** How long to disable pipelining after throttling, when any request could exceed the quota again. */
+/**
+ * How long to send only one request at a time after the broker throttles, because the client is probably still near its quota.
+ */
 const NEAR_QUOTA_MS = 60_000
 
 /**

@@ -155,7 +155,7 @@ export class Cluster {
 }
 
 function destroy(opening: Promise<TopicProducer>): void {
-  // A producer that failed to open has no sockets, and its requests have reported the error.
+  // Ignore a failure to open. In that case, there are no sockets to destroy, and `publish` has already reported the error.
   opening
     .then((producer) => {
       producer.destroy()

@@ -9,9 +9,9 @@ import { kafka, type KafkaDestination } from './kind.js'
 import { type KafkaRecord, recordEncoder } from '../shared/kafka-record.js'
 import { parseSecret } from './security.js'
 
-/** Large enough to send the largest claim in one request. */
+/** The maximum number of records per request. It's large enough to send all events from one claim together. */
 const MAX_RECORDS = 1000
-/** A request of this size fits the default `max.message.bytes`, even if all of it goes to one partition. */
+/** The maximum request size. It fits Kafka's default `max.message.bytes` even if every record goes to the same partition. */
 const MAX_BYTES = 1_048_576
 
 export const connect: Connect<KafkaDestination> = (destination, options) => {

@@ -37,7 +37,7 @@ export function partitionFault(errorName: string, partition: number): PublishAns
   return clusterFault(CLUSTER_ERRORS[errorName] ?? 'KafkaError', reason)
 }
 
-/** Returns a fault for an unsent request. It makes all relays back off because they share the quota. */
+/** Returns the fault for a request that wasn't sent due to throttling. All relays back off because they share the quota. */
 export function throttled(throttleMs: number): DestinationFault {
   const retryAfterMs = Math.min(Math.ceil(throttleMs), MAX_RETRY_AFTER_MS)
   const reason = `the broker's quota was exceeded, so the relay will wait ${Math.ceil(retryAfterMs / 1000)} s`
@@ -72,8 +72,8 @@ function codeOf(causes: readonly ClientError[]): KafkaErrorCode {
 }
 
 /**
- * Always uses `busy` because one partition can be down while others work. `unclear` would use up attempts for that partition's
- * events.
+ * Returns a `busy` fault, which doesn't count toward an event's `maxAttempts`. One partition can be down while others work, and
+ * an `unclear` fault would eventually fail that partition's events.
  */
 function clusterFault(code: KafkaErrorCode, reason: string): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason }

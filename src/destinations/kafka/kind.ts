@@ -7,7 +7,7 @@ import { isLoopback } from '../shared/endpoint-url.js'
 import { checkRecordOptions, recordProperties } from '../shared/kafka-options.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
 
-/** A sanity check. Kafka itself doesn't limit the number of headers. */
+/** The maximum number of mapped headers. This is only a sanity check because Kafka itself has no limit. */
 const MAX_HEADERS = 50
 
 const schema = z.strictObject({

@@ -17,9 +17,12 @@ import { causesOf, partitionFault } from './faults.js'
 import { assign, type Batches, type Broker, type Partition } from './partitions.js'
 
 const ACKS_ALL = -1
-/** The maximum delay before new partitions are used. Leader changes are picked up as soon as the old leader rejects a request. */
+/**
+ * How long to cache topic metadata before looking for new partitions. Leader changes are picked up sooner, when the old leader
+ * rejects a request.
+ */
 const METADATA_MAX_AGE_MS = 60_000
-/** Matches the maximum `requestsInFlight` so that the client never queues a request. */
+/** The Kafka client's concurrency limit. It equals the maximum `requestsInFlight` so that the client never queues a request. */
 const MAX_IN_FLIGHT = 64
 
 interface ProducerSettings extends Pick<ConnectionOptions, 'tls' | 'sasl'> {
@@ -65,7 +68,7 @@ export class TopicProducer {
       connectTimeout: Math.ceil(requestTimeoutMs / 2),
       requestTimeout: requestTimeoutMs,
     })
-    // A connection that the broker closed keeps its reauthentication timer, which would keep the process alive.
+    // Close disconnected connections explicitly. Otherwise, their reauthentication timers would keep the process alive.
     this.#base.on('client:broker:disconnect', (event) => {
       event.connection.close(() => undefined)
     })

@@ -14,7 +14,7 @@ export const NACKED: EntryAnswer = {
   partlyDelivered: true,
 }
 
-/** Uses `busy` so that the fault doesn't count against the events that happened to be in flight. */
+/** Returns a `busy` fault so that a broker problem doesn't use up attempts for the events that were in flight. */
 export function brokerFault(code: RabbitmqErrorCode, reason: string): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason }
 }
@@ -52,7 +52,7 @@ export function classifyFailure(error: unknown): DestinationFault {
   return brokerFault('RabbitMQUnavailable', reason)
 }
 
-/** Uses `unclear` so that the event is retried. The binding or permission may be added shortly. */
+/** Rejects an event with a retryable (`unclear`) fault because the missing binding or permission may be added shortly. */
 function refusedRoutingKey(code: RabbitmqErrorCode, reason: string): EntryAnswer {
   return { kind: 'refused', fault: 'unclear', code, reason }
 }

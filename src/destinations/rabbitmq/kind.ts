@@ -7,7 +7,7 @@ import { endpointUrl, isLoopback } from '../shared/endpoint-url.js'
 import { brokerHeaderName, headersProperty, withoutOwnNames } from '../shared/header-mapping.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
 
-/** AMQP 0-9-1 encodes names, routing keys and most properties as short strings. */
+/** The maximum size of an AMQP 0-9-1 short string, the type used for names, routing keys and most properties. */
 export const SHORT_STRING_BYTES = 255
 
 const shortString = z
@@ -15,7 +15,7 @@ const shortString = z
   .refine((text) => Buffer.byteLength(text) <= SHORT_STRING_BYTES, `must be at most ${SHORT_STRING_BYTES} bytes long`)
 
 const OWN_HEADERS = ['eventId', 'eventType', 'orderingKey', 'traceparent']
-/** The broker uses `CC` and `BCC` for routing, and the rest for its own bookkeeping. */
+/** Header names that can't be mapped. RabbitMQ uses `CC` and `BCC` for routing, and sets the others itself. */
 const BROKER_HEADERS =
   /^(b?cc|x-(death|(first|last)-death-.*|(delivery|acquired)-count|stream-offset|received-from|shovelled.*))$/i
 const MAX_HEADERS = 50
@@ -24,7 +24,7 @@ const headerName = brokerHeaderName.refine((name) => !BROKER_HEADERS.test(name),
 
 /** Describes problems in the URL's path or query, which are redacted in the error message. */
 function explainUrl({ href, pathname, searchParams }: URL): string | undefined {
-  // An unescaped character in a password can turn the rest of it into the path or the query.
+  // Don't quote a URL that may contain a password. If it isn't escaped, part of the password can be parsed as the query.
   if (href.includes('@')) return undefined
   const [parameter] = searchParams.keys()
   if (parameter !== undefined)

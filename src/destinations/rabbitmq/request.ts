@@ -12,7 +12,8 @@ export async function sendRequest(
   entries: readonly RabbitmqEntry[],
   timeoutMs: number,
 ): Promise<PublishAnswer> {
-  // Data written to a blocked connection is delivered when the broker's alarm clears, so each retry would create a duplicate.
+  // Don't write to a blocked connection. The data would be delivered when the broker's alarm clears, so each retry would create a
+  // duplicate.
   if (session.blockedReason !== undefined) return blocked(session.blockedReason)
   const answers: Answers = new Map()
   const unanswered = (): readonly RabbitmqEntry[] => entries.filter((entry) => !answers.has(entry))

@@ -26,7 +26,7 @@ export function withBodyDeadline<Client extends SdkClient>(client: Client, { req
     }
     return output
   }
-  // This position is next to the HTTP handler, before the SDK starts reading the body.
+  // Register the middleware next to the HTTP handler so that the timer starts before the SDK reads the body.
   client.middlewareStack.add(enforceDeadline, { step: 'deserialize', priority: 'low' })
   return client
 }

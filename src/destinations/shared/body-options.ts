@@ -3,7 +3,7 @@ import { property } from './config-property.js'
 import { formatProperty } from './kind.js'
 
 const MEDIA_TYPE = /^[\w!#$&^.+-]+\/[\w!#$&^.+-]+( *;[\x20-\x7e]*[\x21-\x7e])?$/
-/** AMQP's limit for a property. */
+/** The maximum length of `contentType`. AMQP limits this message property to 255 bytes. */
 const MAX_CONTENT_TYPE_CHARACTERS = 255
 
 /** Properties for destinations that support binary messages. This `format` overrides the one in `commonProperties`. */

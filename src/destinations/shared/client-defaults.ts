@@ -6,12 +6,15 @@ export interface ClientSettings {
   readonly requestTimeoutMs: number
 }
 
-/** Connecting within a region takes milliseconds, so an attempt that takes a second is unlikely to succeed. */
+/**
+ * The timeout for connecting to AWS. Connecting within a region takes milliseconds, so a slower attempt is unlikely to succeed.
+ */
 const CONNECTION_TIMEOUT_MS = 1000
 
 /**
- * Destinations with the same endpoint share connections. Each connection costs a TLS handshake and keeps a few megabytes after
- * sending a large event, so a pool per destination would exhaust a small function. Destroying a client closes all of them.
+ * A connection pool shared by all AWS destinations. Each connection costs a TLS handshake and retains a few megabytes after
+ * sending a large event, so a pool per destination would exhaust a small function's memory. Destroying any SDK client closes
+ * every connection in this pool.
  */
 const httpsAgent = new Agent({ keepAlive: true, maxSockets: Infinity })
 

@@ -67,7 +67,7 @@ export const vpcId = resourceId('vpc', 'VPC')
 export const subnetId = resourceId('subnet', 'subnet')
 export const securityGroupId = resourceId('sg', 'security group')
 
-/** The properties of a broker that may be in a VPC. Only the stack reads them. */
+/** Network properties for a broker in a VPC. The CDK stack uses them, and the relay ignores them. */
 export const networkProperties = {
   securityGroupId: property(
     securityGroupId,

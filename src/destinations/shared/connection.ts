@@ -5,7 +5,7 @@ import type { Described, DestinationState } from './destination-check.js'
 export interface ConnectOptions extends ClientSettings {
   /** The CloudEvents source of every message. */
   readonly source: string
-  /** The outbox's own database, for a kind that publishes through it. */
+  /** The outbox store. Debezium destinations need it because they publish by writing to a table. */
   readonly store?: DebeziumStore | undefined
   /** Called when refreshing the secret fails and the relay continues with cached credentials. */
   readonly onStaleSecret?: ((reason: string) => void) | undefined

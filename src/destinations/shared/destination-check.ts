@@ -6,21 +6,27 @@ import { isAccessDenied, isMissing, plainCode } from './fault-codes.js'
 import { withinTimeout } from './timeout.js'
 
 /**
- * Short enough that every scheduled run checks again. EventBridge reports success for a deleted bus, so events are lost until the
- * next check.
+ * How long to cache the result of a destination check. Every scheduled run should check again because EventBridge reports success
+ * for a deleted bus, so events are lost until the next check.
  */
 export const REFRESH_MS = 30_000
 
-/** Reads normally take milliseconds. A short timeout prevents a hanging read from delaying the other destinations. */
+/** The timeout for reading a destination's attributes. It's short so that a hanging read doesn't delay other destinations. */
 export const READ_TIMEOUT_MS = 1000
 
-/** A 256 MB function can open only about 15 connections within the timeout, so a larger burst of reads would all time out. */
+/**
+ * The number of destinations to check concurrently. A 256 MB function can open only about 15 connections within
+ * `READ_TIMEOUT_MS`, so starting every read together could make all of them time out.
+ */
 const CONCURRENT_READS = 6
 
-/** How long `CONCURRENT_READS` applies. This time plus a read and its retry must fit in `MAX_DELAY_MS`. */
+/**
+ * How long checks wait for one of the `CONCURRENT_READS` slots before starting anyway. This wait, a read and its retry must fit
+ * in `MAX_DELAY_MS`.
+ */
 const QUEUEING_MS = 1500
 
-/** The longest that hanging reads can delay a run. The shortest run lasts five seconds and still needs time to send. */
+/** The maximum time that checks can delay a relay run. The shortest run lasts five seconds and still needs time to publish. */
 const MAX_DELAY_MS = 4000
 
 /** The attributes that a destination reports. */

@@ -28,11 +28,11 @@ export const headerSourceSchema: z.ZodType<HeaderSource, HeaderSource> = z.union
 
 /** The constraints on a destination kind's `headers` property. */
 export interface HeaderRules {
-  /** The kind's usual term, such as `HTTP headers`. */
+  /** What this kind of destination calls its headers, such as `HTTP headers`. Used in errors and generated docs. */
   readonly term: string
   readonly name: z.ZodString
   readonly maxCount: number
-  /** Completes the sentence "must have at most 7 entries". */
+  /** An explanation to append to the "must have at most N entries" error. */
   readonly whyMaxCount?: string
   /** True if names that differ only in case are the same header. */
   readonly ignoresCase?: boolean

@@ -22,7 +22,7 @@ export interface HeaderLimits {
 }
 
 const NO_HEADERS: MappedHeaders = { ok: true, headers: [] }
-/** UTF-8 cannot encode half of a surrogate pair. */
+/** Matches an unpaired surrogate. Headers that contain one are rejected because UTF-8 can't encode it. */
 const LONE_SURROGATE = /\p{Surrogate}/u
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
 

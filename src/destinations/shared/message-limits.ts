@@ -22,5 +22,8 @@ export const OUTSIDE_XML = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFF
 /** Matches a value that can be sent as a message attribute. */
 export const PRINTABLE_ASCII = /^[\x20-\x7e]+$/
 
-/** The SQS limit. SNS accepts more attributes, but drops those messages for queues that use raw message delivery. */
+/**
+ * The maximum number of attributes per SQS message. We apply it to SNS too because SNS drops messages with more attributes for
+ * queues that use raw message delivery.
+ */
 export const MAX_ATTRIBUTES = 10

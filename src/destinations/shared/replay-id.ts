@@ -4,7 +4,7 @@ import { REPLAY_ID_HEADER } from '../../core/model/received-event.js'
 
 type Headers<Value> = readonly (readonly [name: string, value: Value])[]
 
-/** Returns null unless the message needs a replay ID outside its body. */
+/** Returns the replay ID to send as metadata, or null if the message is a CloudEvent or isn't from `replay --again`. */
 export function outerReplayId({ again, replayId }: OutboundEvent, format: BodyFormat = 'cloudevents'): string | null {
   return again && format !== 'cloudevents' ? replayId : null
 }

@@ -6,9 +6,9 @@ import { describeFailure } from './classify.js'
 import type { ConnectOptions } from './connection.js'
 import type { CredentialSource, SecretErrorCode } from './credentials.js'
 
-/** The maximum delay before a rotated secret is picked up. */
+/** How long to cache a secret. This is the maximum delay before a rotation is picked up. */
 const CACHE_MS = 5 * 60_000
-/** Avoids one Secrets Manager call per request when a destination keeps rejecting the credentials. */
+/** How long to cache credentials that the destination rejected. This avoids calling Secrets Manager for every request. */
 const MIN_CACHE_MS = 5000
 
 /** A destination's credentials are unavailable. The message never contains any part of them. */
@@ -67,7 +67,7 @@ export function createSecretReader<Value>(
       const { value, isRefused } = cached
       cached = { value, readAtMs: clock.nowMs(), isRefused: false }
       if (isRefused) throw error
-      // Any other error might quote the secret.
+      // Only report the message of a `SecretError`. Other errors might quote the secret.
       onStaleSecret?.(error instanceof SecretError ? error.message : 'the secret cannot be parsed')
     } finally {
       loading = undefined
@@ -95,7 +95,7 @@ export async function checkSecretEnv({ secretEnv }: CredentialSource, reader: Se
   })
 }
 
-/** Uses `busy` because nothing was sent, so the fault must not count against any event. */
+/** Converts a secret error to a `busy` fault. Nothing was sent, so the failure must not use up any event's attempts. */
 export function secretFault({ code, message }: SecretError): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason: message }
 }

@@ -15,7 +15,7 @@ import { createHttpClient } from './http-client.js'
 import { webhook, type WebhookDestination } from './kind.js'
 import { proxyFor } from './proxy-environment.js'
 
-/** Status codes that endpoints return for an invalid signature or token. */
+/** Status codes that can indicate an invalid signature or token. They trigger a secret refresh in case it was rotated. */
 const MAY_BE_ROTATED = new Set([400, 401, 403])
 /** If the endpoint accepted an event within this time, assume that a 410 refers to one event rather than the endpoint. */
 const RECENT_MS = 60_000

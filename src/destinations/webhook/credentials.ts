@@ -20,7 +20,7 @@ const secretSchema = z.object({
 })
 
 export interface WebhookCredentials {
-  /** Each key adds a signature. There are two during a rotation. */
+  /** The signing keys. Requests have one signature per key, and there are two keys during a rotation. */
   readonly keys: readonly Buffer[]
   /** Additional headers for every request, with lowercase names. */
   readonly headers: Readonly<Record<string, string>>

@@ -6,11 +6,11 @@ import { SecretError, secretFault } from '../shared/secret-reader.js'
 import { ProxyError } from './proxy.js'
 import type { Reply } from './reply.js'
 
-/** The endpoint rejected the content, so a retry can't succeed. */
+/** Status codes that fail an event immediately. The endpoint rejected the content, so a retry can't succeed. */
 const INVALID_EVENT = new Set([413, 422])
-/** The endpoint is up but rejected this request. Retry because many endpoints return 400 for an invalid signature. */
+/** Status codes that reject a single event. The event is retried because many endpoints return 400 for an invalid signature. */
 const REFUSED_REQUEST = new Set([400, 409])
-/** These statuses are unrelated to the event, so they never count against it. */
+/** Status codes that aren't caused by the event, so they don't count toward its `maxAttempts`. */
 const NOT_THE_EVENT = new Set([401, 407, 408, 425, 502, 503, 504])
 
 const DAY_MS = 86_400_000

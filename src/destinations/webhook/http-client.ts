@@ -49,8 +49,8 @@ export function createHttpClient(url: URL, proxy: URL | undefined): HttpClient {
         hasReuseWorked ||= request.reusedSocket
         return reply
       } catch (error) {
-        // Some servers close the connection after each response without notice. Reusing connections would fail every other
-        // request.
+        // Stop reusing connections if reuse has never worked. Some servers silently close the connection after each response,
+        // which would cause every second request to fail.
         if (request.reusedSocket && !hasReuseWorked && !signal.aborted) stopReusing(agent)
         throw error
       }

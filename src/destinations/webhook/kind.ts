@@ -17,7 +17,7 @@ const OWN_HEADERS = [
 ]
 const TRANSFER_HEADERS = /^(host|content-(length|encoding)|transfer-encoding|connection|keep-alive|te|upgrade|expect|trailer)$/i
 const CREDENTIAL_HEADERS = /^(authorization|cookie|proxy-.*)$/i
-/** Servers commonly reject requests with more than 100 headers. */
+/** The maximum number of mapped headers. It stays well below the limit of 100 headers that many servers enforce. */
 const MAX_HEADERS = 50
 
 const headerName = z

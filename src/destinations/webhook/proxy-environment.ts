@@ -33,7 +33,7 @@ export function proxyFor(
   return undefined
 }
 
-/** As in Node.js, the last flag wins over the variable. */
+/** Returns whether Node.js proxy support is enabled. The last `--[no-]use-env-proxy` flag overrides `NODE_USE_ENV_PROXY`. */
 function isSwitchedOn(env: Environment, execArgv: readonly string[]): boolean {
   const flags = [...(env['NODE_OPTIONS'] ?? '').split(/\s+/), ...execArgv]
   const flag = flags.findLast((one) => /^--(no-)?use-env-proxy$/.test(one))

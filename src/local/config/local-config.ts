@@ -20,11 +20,11 @@ export interface LocalConfig {
   /** The source of every message. It defaults to the name of the local installation. */
   readonly source: string | undefined
   readonly relay: ResolvedTuning
-  /** Only applies when the stack has no scheduled relays and the caller invokes the relay instead. */
+  /** The configured profile and schedule interval. Scheduled local relays ignore these and always run continuously. */
   readonly schedule: ReturnType<typeof scheduleIn>
   readonly retentionSeconds: number | undefined
   readonly failedRetentionSeconds: number | undefined
-  /** The properties that only a deployment uses. */
+  /** The names of configured properties that the local stack ignores because they only apply to an AWS deployment. */
   readonly ignored: readonly string[]
 }
 

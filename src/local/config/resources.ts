@@ -102,7 +102,10 @@ function localName(destination: string, arn: string | undefined, order?: 'fifo' 
   return order === 'fifo' ? `${resourceName(destination)}.fifo` : resourceName(destination)
 }
 
-/** SQS and SNS names can't contain periods. A hash distinguishes "a.b" from "a-b", and truncation keeps it to 64 characters. */
+/**
+ * Converts a destination name to an SQS or SNS name, which can't contain periods. A hash suffix distinguishes "a.b" from "a-b",
+ * and the converted name is limited to 64 characters.
+ */
 function resourceName(destination: string): string {
   if (!destination.includes('.')) return destination
   const hash = createHash('sha256').update(destination).digest('hex').slice(0, 6)

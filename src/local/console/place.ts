@@ -3,5 +3,5 @@ export const consolePath = '/_local/console/'
 
 export const consoleAddress = ({ endpoint }: { readonly endpoint: string }): string => endpoint + consolePath
 
-/** Accepts the path with or without the trailing slash. */
+/** Returns whether a request path belongs to the console. The trailing slash in `consolePath` is optional. */
 export const isConsole = (path: string): boolean => `${path.split('?', 1)[0]}/`.startsWith(consolePath)

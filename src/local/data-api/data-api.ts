@@ -150,7 +150,7 @@ function checkRequest({ method, path, headers, body }: ServiceRequest, limits: D
     )
   }
   if (method !== 'POST' || !isPath(name)) throw new DataApiFault('UnknownOperationException', `${method} ${name}`)
-  // This also blocks web pages because browsers only send this header cross-origin after a successful CORS preflight.
+  // Requiring `Authorization` also blocks web pages because browsers only send it cross-origin after a successful CORS preflight.
   if (headers['authorization'] === undefined)
     throw new DataApiFault('MissingAuthenticationTokenException', 'Missing Authentication Token')
   const headerBytes = Object.entries(headers).reduce((sum, [header, value]) => sum + header.length + value.length + 4, 0)

@@ -4,7 +4,7 @@ import { DataApiFault } from './shared/fault.js'
 /** A call in flight. After a timeout, the caller gets its response before the database has finished. */
 export interface Running<T> {
   readonly answer: Promise<T>
-  /** Resolves to the final error, if there was one. It never rejects. */
+  /** Resolves when the database has finished, with the error if the call failed. Never rejects. */
   readonly done: Promise<unknown>
 }
 

@@ -12,7 +12,7 @@ export interface OpenTransaction {
 
 export interface Transactions {
   begin(connection: Connection, secretArn: string, database: string): Promise<string>
-  /** Fails if another call is in flight. A SQL error leaves the transaction in the state that the database put it in. */
+  /** Runs a call in a transaction, or fails if the transaction is busy. The emulator doesn't roll back after a SQL error. */
   run<T>(call: TransactionCall, start: (connection: Connection, database: string) => Running<T>): Promise<T>
   finish(call: TransactionCall, how: 'COMMIT' | 'ROLLBACK'): Promise<void>
   list(): readonly OpenTransaction[]
@@ -36,7 +36,7 @@ interface Open {
 const notFound = (reason: string): DataApiFault =>
   new DataApiFault('TransactionNotFoundException', `INVALID_ARGUMENT: Transaction error: ${reason}`)
 
-/** How many terminated transactions to keep a specific error for. */
+/** The number of terminated transactions to remember so that later calls can report why they ended. */
 const REMEMBERED = 1_000
 
 export function createTransactions(idleMs: number, engine: DatabaseServer['engine']): Transactions {

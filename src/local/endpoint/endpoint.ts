@@ -6,7 +6,7 @@ import { isConsole } from '../console/place.js'
 import type { Reply } from './gateway.js'
 import type { ServiceRequest } from '../shared/service.js'
 
-/** 8 MiB is twice what any service behind the endpoint accepts, so that the service itself can reject a request. */
+/** The maximum request body. It's twice the largest service limit so that each emulator can return its own size error. */
 const MAX_BODY_BYTES = 8 * 1024 * 1024
 
 export interface Endpoint {
@@ -82,7 +82,7 @@ async function serve(
     outgoing.writeHead(reply.status, { ...reply.headers, 'content-length': Buffer.byteLength(reply.body) })
     outgoing.end(reply.body)
   } catch (error) {
-    // A caller that disconnects during a request is not our error.
+    // Don't send an error response if the caller has disconnected or the response has already started.
     if (outgoing.destroyed || outgoing.headersSent) outgoing.destroy()
     else
       answer(outgoing, 500, { message: `the local endpoint failed: ${error instanceof Error ? error.message : String(error)}` })

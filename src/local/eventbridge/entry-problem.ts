@@ -1,6 +1,6 @@
 import { isObject, text } from '../protocol/service-call.js'
 
-/** This is the strictest reading of "1 MB": 1,000,000 bytes. */
+/** The `PutEvents` size limit. AWS documents it as "1 MB", so use the stricter, decimal interpretation. */
 export const MAX_REQUEST_BYTES = 1_000_000
 const MAX_DETAIL_TYPE = 128
 const MAX_SOURCE = 256

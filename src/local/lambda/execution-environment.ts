@@ -30,7 +30,7 @@ export interface InvocationResult {
   readonly durationMs: number
 }
 
-/** Lambda gives a handler 10 s to load; a laptop that starts many at once may need more. */
+/** The timeout for loading a handler. Lambda allows 10 s, but a laptop that starts many handlers together may need longer. */
 const INIT_TIMEOUT_MS = 60_000
 
 interface Running {
@@ -115,7 +115,7 @@ export class ExecutionEnvironment {
     return { requestId, ...outcome, logs, durationMs: Math.round(performance.now() - begunAt) }
   }
 
-  /** After SIGKILL, the process isn't invoked again. A suspended process still counts as alive. */
+  /** Sends a signal to the process. SIGKILL marks it as dead immediately, but a suspended process still counts as alive. */
   signal(signal: NodeJS.Signals): void {
     this.#isDoomed ||= signal === 'SIGKILL'
     this.#child.kill(signal)

@@ -26,7 +26,7 @@ export const endLine = (requestId: string) => `END RequestId: ${requestId}`
 // A long list of routes can exceed the operating system's size limit for an environment variable, so long values are passed to
 // the function's process in pieces: NAME, NAME__1, NAME__2 and so on.
 
-/** 16,000 characters stay below Linux's limit of 128 KiB. */
+/** Matches one piece of a value. A piece of 16,000 characters always fits within Linux's limit of 128 KiB per variable. */
 const PIECE = /.{1,16000}/gsu
 
 const pieceName = (name: string, index: number): string => (index === 0 ? name : `${name}__${index}`)

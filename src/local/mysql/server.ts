@@ -81,7 +81,7 @@ const program = (more: readonly string[]): ServerProgram => ({
     const pidFile = join(dataDirectory, PID_FILE)
     const settings = [
       ...['--no-defaults', `--datadir=${dataDirectory}`, '--skip-log-bin', '--secure-file-priv=NULL'],
-      // The default depends on how the server was compiled.
+      // Set the character set explicitly because the default depends on how the server was compiled.
       ...['--character-set-server=utf8mb4', '--collation-server=utf8mb4_0900_ai_ci'],
       // Skip fsync for temporary data. Commits still survive a server crash, just not an operating system crash.
       ...(isTemporary ? ['--innodb-flush-method=nosync'] : []),

@@ -47,7 +47,7 @@ export function identify(request: ServiceRequest): ServiceCall | undefined {
   if ((request.headers['content-type'] ?? '').includes('x-www-form-urlencoded')) {
     const form = formOf(request)
     const action = form.get('Action')
-    // Each of these APIs has only ever had one version. SQS, which also accepts forms, has a different one.
+    // Identify the service by its API version. SNS, STS and SQS all accept forms, but their versions differ.
     const service = FORM_VERSIONS[form.get('Version') ?? '']
     if (action !== null && service !== undefined) return { service, operation: action, request }
   }

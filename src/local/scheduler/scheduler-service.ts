@@ -3,7 +3,7 @@ import type { InvokeFunction } from '../lambda/lambda-service.js'
 import { ACCOUNT, errorAnswer, jsonAnswer, jsonOf, nameOf, REGION } from '../protocol/service-call.js'
 import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/service.js'
 
-/** Node.js timers longer than about 24 days fire immediately. */
+/** The maximum timer delay, about 24 days. Node.js fires timers with longer delays immediately. */
 const MAX_WAIT_MS = 2 ** 31 - 1
 
 /** The relay schedules wake-ups using the real clock, so capture it before a test can install fake timers. */

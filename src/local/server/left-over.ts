@@ -21,7 +21,7 @@ export async function endLeftOverServer(dataDirectory: string, { pidFile, signal
   if (!(pid > 0) || !isListed(pid)) return
   const command = await commandOf(pid)
   if (!command.includes(dataDirectory)) {
-    // The process is a zombie, or another program has its id. The new server would mistake either for a running server.
+    // Remove the stale PID file. Its ID belongs to a zombie or another program, which would be mistaken for a running server.
     await rm(file, { force: true })
     return
   }

@@ -17,7 +17,7 @@ export interface ServerProgram {
   readonly name: string
   /** The file in the data directory whose first line is the process id of the running server. */
   readonly pidFile: string
-  /** A file that every data directory contains. */
+  /** The file whose presence shows that a data directory has already been initialized. */
   readonly mark: string
   /** The signal for a graceful shutdown, and the signal to send if that takes too long. */
   readonly signals: readonly [NodeJS.Signals, NodeJS.Signals]

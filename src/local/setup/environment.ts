@@ -7,7 +7,7 @@ export function stackEnvironment(stack: LocalStackDescription): Readonly<Record<
   return {
     AWS_ENDPOINT_URL: stack.endpoint,
     AWS_REGION: stack.region,
-    // The SDK for Python reads only this variable.
+    // The SDK for Python reads `AWS_DEFAULT_REGION` instead of `AWS_REGION`.
     AWS_DEFAULT_REGION: stack.region,
     AWS_ACCESS_KEY_ID: 'local',
     AWS_SECRET_ACCESS_KEY: 'local',

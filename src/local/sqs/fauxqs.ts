@@ -19,7 +19,7 @@ export async function createFauxqs(): Promise<Fauxqs> {
   const fauxqs = createRequire(file)(file) as FauxqsPackage
   allowAllCharactersOfSqs(fauxqs)
   const sqsStore = correctedStore(fauxqs)
-  // fauxqs creates any missing stores, even though its type requires all of them.
+  // The cast is safe because fauxqs creates any missing stores, even though its types require all of them.
   const app = fauxqs.buildApp({ logger: false, defaultRegion: 'us-east-1', stores: { sqsStore } as never })
   await app.ready()
   return {

@@ -15,7 +15,7 @@ export function batchWholeGroups(queue: SqsQueue): void {
     processTimers()
     // Restore the order. fauxqs prepends each returned message to its group, which reverses a batch.
     for (const group of queue.fifoMessages.values()) if (group[0]?.approximateReceiveCount !== 0) group.sort(oldestFirst)
-    // With a visibility timeout of 0, a message would otherwise return within its own batch.
+    // Pause the timers so that a message with a visibility timeout of 0 can't appear twice in the same batch.
     queue.processTimers = () => undefined
     const batch = []
     const locks = new Map<string, number>()

@@ -56,7 +56,7 @@ export function createMysqlBackend(server: DatabaseServer): Backend {
       )
       const connection = wrap(client, () => opened.delete(connection))
       opened.add(connection)
-      // The pool resets each session, which gives it the server's default character set.
+      // Set the character set on every use because the pool resets released sessions to the server's default.
       await run(client, 'SET NAMES utf8mb4').catch((error: unknown) => {
         connection.destroy()
         throw error

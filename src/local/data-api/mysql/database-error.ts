@@ -10,7 +10,8 @@ interface ServerError extends Error {
 /** Converts a failure to connect, before anything was sent. 1040 means too many connections. */
 export function connectFault(error: unknown, user: string): DataApiFault {
   const { errno = 0, sqlMessage, message } = error as ServerError
-  // For an unknown user, MySQL 8.4 picks an authentication plugin at random, and may pick a disabled one.
+  // Report error 1524 (plugin not loaded) as access denied. For an unknown user, MySQL 8.4 picks an authentication plugin at
+  // random and may pick a disabled one.
   if (errno === 1524) {
     const denied = `Access denied for user '${user}'@'localhost' (using password: YES); Error code: 1045; SQLState: 28000`
     return new DataApiFault('DatabaseErrorException', denied)

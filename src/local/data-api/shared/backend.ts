@@ -31,7 +31,7 @@ export interface Connection {
   readonly isBroken: () => boolean
   /** Runs one statement. Throws `DataApiFault`. */
   run(statement: BoundStatement): Promise<StatementResult>
-  /** Throws `DataApiFault`. */
+  /** Runs a transaction control statement. Throws `DataApiFault`. */
   control(sql: 'BEGIN' | 'COMMIT' | 'ROLLBACK'): Promise<void>
   /** Builds a response's `columnMetadata` to match what the Data API's JDBC driver reports. */
   metadata(result: StatementResult): Promise<readonly unknown[]>

@@ -43,7 +43,7 @@ export function checkResult(columns: readonly ResultColumn[], rows: readonly Tex
   if (sizes.reduce((sum, bytes) => sum + bytes, 0) > limits.maxResponseBytes) {
     throw unsupported('The result exceeds the size limit 1 MB.')
   }
-  // AWS documents this limit, although larger rows have been returned.
+  // Enforce the documented row size limit, even though the real Data API sometimes returns larger rows.
   if (sizes.some((bytes) => bytes > limits.maxRowBytes)) {
     throw unsupported('Database returned more than the allowed response size limit')
   }
