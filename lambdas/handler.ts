@@ -16,7 +16,10 @@ import { createEnvironmentLoader, type Environment } from './stored-settings.js'
 /** The time reserved at the end of an invocation for flushing metrics and returning. */
 const MARGIN_MS = 2_000
 
-/** How long doorbell invocations reuse a schema check. A continuous run already relies on a single check for longer. */
+/**
+ * How long doorbell invocations reuse a successful schema check. This is safe because a continuous run also checks only once and
+ * lasts longer by default.
+ */
 const SCHEMA_CHECK_LASTS_MS = 30_000
 
 /** Loads the client lazily because most invocations don't read a secret. */
@@ -110,7 +113,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
       throw error
     } finally {
       telemetry.flush()
-      // Otherwise, a frozen function's sessions would hold connection slots and prevent Aurora from pausing.
+      // Disconnect before Lambda freezes the function. Open sessions would use connection slots and prevent Aurora from pausing.
       await wiring?.outbox.database.disconnect?.()
     }
   }

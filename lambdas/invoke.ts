@@ -1,7 +1,7 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import type { Deadline } from '../src/core/model/deadline.js'
 
-/** Without a timeout, the call would hang in a subnet that has no route to Lambda. */
+/** The timeout for the Invoke call, which would otherwise hang in a subnet that has no route to Lambda. */
 const TIMEOUT_MS = 10_000
 
 export type Invoke = (functionName: string, event: unknown, deadline: Deadline) => Promise<void>

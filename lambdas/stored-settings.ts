@@ -5,7 +5,7 @@ import { ConfigurationError } from '../src/core/model/errors.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** A new secret value or permission takes a few seconds to reach every reader. */
+/** How long to retry reading stored settings while a new secret value or permission propagates. */
 const PROPAGATION_MS = 60_000
 const RETRY_MS = 1_000
 

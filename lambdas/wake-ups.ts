@@ -10,13 +10,13 @@ import { type Book, createBooker, type WakeUpScheduler } from '../src/core/relay
 import { systemClock } from '../src/db/shared/system-clock.js'
 import { createPowertoolsTelemetry, type InvocationTelemetry } from '../src/telemetry/powertools-telemetry.js'
 
-/** Without a timeout, the call would hang in a subnet that has no route to Scheduler. */
+/** The timeout for scheduling a wake-up. The call would otherwise hang in a subnet that has no route to Scheduler. */
 export const BOOKING_TIMEOUT_MS = 5_000
 
 /** The event carries the relay's ARN because putting it in the monitor's environment would create a circular dependency. */
 const wakeUpEvent = z.object({ wakeUp: z.object({ relayArn: z.string() }) })
 
-/** Returns undefined for any event that is not a wake-up. */
+/** Returns the relay ARN from a wake-up event, or undefined for any other event. */
 export const relayArnIn = (event: unknown): string | undefined => wakeUpEvent.safeParse(event).data?.wakeUp.relayArn
 
 interface Booker {
@@ -35,10 +35,10 @@ export function bookerOf(handler: 'relay' | 'monitor', relayArn: string, context
   const { wakeUps } = parseSettings(wakeUpSettings, process.env)
   if (wakeUps === null || booker !== undefined) return booker
   const { group, roleArn, monitorArn = context.invokedFunctionArn } = wakeUps
-  // The monitor may invoke only the unqualified function.
+  // Remove any version qualifier because the monitor can only invoke the relay's unqualified ARN.
   const input = JSON.stringify({ wakeUp: { relayArn: relayArn.split(':').slice(0, 7).join(':') } })
   const schedule: WakeUpScheduler = async (epochMs) => {
-    // The other profiles never load this client.
+    // Import lazily because only the `on-demand` profile needs the Scheduler client.
     const sdk = await import('@aws-sdk/client-scheduler')
     client ??= new sdk.SchedulerClient()
     const time = new Date(epochMs).toISOString().slice(0, 19)

@@ -5,8 +5,8 @@ import type { Invocation } from '../handler.js'
 import type { Invoke } from '../invoke.js'
 
 /**
- * Ends a chain of invocations just before the next hourly cleanup. If the two overlapped, the new cleanup could find its first
- * batch locked and stop for an hour. Lambda's loop detection allows about 16 invocations.
+ * The maximum number of times that cleanup reinvokes itself. The chain must end before the next hourly cleanup, which could
+ * otherwise find its first batch locked and stop for an hour. Lambda's loop detection allows about 16 invocations.
  */
 const MAX_CONTINUATIONS = 11
 

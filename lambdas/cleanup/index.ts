@@ -14,7 +14,7 @@ export const handler = createHandler({
     const cleanup = createCleanup(context)
     return async (invocation) => {
       const totals = await cleanup(invocation)
-      // Discarding an event unblocks its ordering key and changes the monitor's metrics.
+      // Invoke the relay because discarding an event unblocks its ordering key and changes the monitor's metrics.
       if ((totals.discarded ?? 0) > 0) await ringRelay(context.settings.relayFunction, invocation.deadline, context.telemetry)
       await continueCleanup(totals, invocation, context.telemetry, invoke)
       return totals

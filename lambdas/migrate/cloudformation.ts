@@ -32,7 +32,10 @@ interface ResourceHooks<Result> {
   readonly attributesOf?: (result: Result | undefined) => Readonly<Record<string, string>>
 }
 
-/** CloudFormation limits responses to 4,096 bytes. This leaves room for the IDs and the log location. */
+/**
+ * The size limit for a failure reason or attribute. CloudFormation allows 4,096 bytes per response, including the IDs and log
+ * location.
+ */
 const MAX_REASON_BYTES = 2_400
 /** Retry delays for sending the response. If no response arrives, CloudFormation waits until the resource times out. */
 const SEND_PAUSES_MS = [0, 500, 3_000]
@@ -62,12 +65,14 @@ export function answeringCloudFormation<Result>(
     if (RequestType === 'Delete') {
       const settings = event.ResourceProperties?.Settings
       try {
-        // The cleanup after a successful update looks like a rollback. In that case, the migration is a no-op.
+        // A rollback must migrate to restore the settings. CloudFormation sends an identical delete request after a successful
+        // update, in which case the migration is a no-op.
         if (settings !== undefined && (await recordsOtherSettings(settings))) return await run(event, context)
         await remove?.(event, context)
         return undefined
       } finally {
-        // An error still fails the invocation, so it's recorded in the log and the failed invocations queue.
+        // Always report success to CloudFormation. An error still fails the invocation, so it's recorded in the log and the
+        // failed invocations queue.
         await succeed(before ?? physicalId)
       }
     }
@@ -100,7 +105,10 @@ export function isRollback({ RequestType, PhysicalResourceId, ResourceProperties
   return RequestType === 'Update' && PhysicalResourceId === idOf(ResourceProperties)
 }
 
-/** Returns whether an event is either form of rollback. Also true for the cleanup after an update, which looks the same. */
+/**
+ * Returns whether a request is a rollback update or a delete request. Deletes during a rollback can't be distinguished from
+ * deletes after a successful update.
+ */
 export function restoresSettings(event: unknown): boolean {
   return isDeploymentRequest(event) && (event.RequestType === 'Delete' || isRollback(event))
 }

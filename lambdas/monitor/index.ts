@@ -20,7 +20,8 @@ const handleWakeUp = createHandler({
       const { event, deadline } = run
       const ring = (): Promise<void> => ringRelay(relayArnIn(event) ?? null, deadline, telemetry)
       const nextMs = await watch({ store, measure: () => monitor(run), ring, alarmAgeMs, clock, deadline })
-      // With `on-demand`, the alarm ignores missing data, so emit 0 to clear it. It uses the maximum, so a real count still wins.
+      // With `on-demand`, the refused rows alarm ignores missing data and only clears on a 0. The alarm uses the Maximum
+      // statistic, so this 0 can't hide a count from the same run.
       telemetry.metric('RefusedRows', 0)
       return nextMs
     }

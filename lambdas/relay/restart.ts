@@ -18,18 +18,20 @@ const failureRecord = z.object({
 /** Lambda sends this record to the on-failure destination of an asynchronous invocation. */
 export type FailureRecord = z.output<typeof failureRecord>
 
-/** Returns undefined for any other event. */
+/** Parses a Lambda failure record, or returns undefined for any other event. */
 export function parseFailureRecord(event: unknown): FailureRecord | undefined {
   return failureRecord.safeParse(event).data
 }
 
 /** Returns whether a new invocation could succeed where this one failed. */
 export function isWorthRestarting({ requestContext, requestPayload, responsePayload: { errorType } }: FailureRecord): boolean {
-  // A run that fails after the maximum event age can be reported as EventAgeExceeded, just like a throttled invocation.
+  // Don't restart invocations that never ran. Check the count because Lambda can report EventAgeExceeded for both a throttled
+  // invocation and a run that failed after the maximum event age.
   const hasRun = requestContext.condition === 'RetriesExhausted' || requestContext.approximateInvokeCount > 0
   if (!hasRun) return false
   if (errorType === ConfigurationError.name || errorType === SchemaError.name) return false
-  // One retry per scheduled invocation covers a failover. Don't retry doorbell invocations, which all fail during an outage.
+  // After a database error, restart a scheduled invocation once, which covers a failover. Don't restart doorbell invocations
+  // because they all fail during an outage.
   return errorType !== SqlError.name || !(requestPayload.restarted === true || isRing(requestPayload))
 }
 
@@ -48,7 +50,7 @@ export async function restartRelay(
     telemetry.log('restart-limit-reached', fields)
     return
   }
-  // The role may invoke only the unqualified function.
+  // Remove the version qualifier because the role can only invoke the unqualified ARN.
   const functionArn = requestContext.functionArn.replace(/:\$LATEST$/, '')
   await invoke(functionArn, { ...(isRing(requestPayload) && ringEvent), restarted: true }, deadline).then(
     () => telemetry.log('relay-restarted', fields),

@@ -25,7 +25,7 @@ export function checkDataApiSupport(scope: Construct, cluster: IDatabaseCluster,
   const problem = versionProblem(cluster, otherwise)
   if (problem !== undefined) {
     if (writer !== undefined) refuse('cluster', problem)
-    // The version in an import's attributes may be out of date.
+    // Only warn for an imported cluster because its declared version may be out of date.
     warn(scope, 'versionWithoutDataApi', `cluster ${problem}`)
   }
 
@@ -50,7 +50,7 @@ function isBurstable({ dbInstanceClass = '' }: CfnDBInstance): boolean {
 function versionProblem({ engine, node }: IDatabaseCluster, otherwise: string): string | undefined {
   const version = engine?.engineVersion?.fullVersion
   const supported = firstVersions[engine?.engineType ?? '']
-  // If only a major version is specified, RDS selects a current minor version.
+  // Skip unknown versions. If only a major version is specified, RDS selects a current minor version.
   if (version === undefined || supported === undefined || Token.isUnresolved(version) || /^(\d+|8\.0)$/.test(version))
     return undefined
   const first = supported.find((one) => Number.parseInt(one) === Number.parseInt(version)) ?? supported[0]

@@ -54,7 +54,7 @@ export class DatabaseUsers extends Construct {
     return Object.fromEntries(this.#secrets)
   }
 
-  /** Makes the migration run when an aspect changes how the passwords are generated, and again when that is rolled back. */
+  /** A hash of the password generation settings. It triggers a migration when an aspect or a rollback changes those settings. */
   get revision(): Variable {
     const value = Lazy.string({ produce: () => this.#digestGenerators() })
     return { name: PASSWORDS_REVISION, value, estimate: 'x'.repeat(REVISION_CHARACTERS), isCollection: false }

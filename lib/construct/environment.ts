@@ -42,7 +42,7 @@ const placeholders = {
   other: arnOf('events', 'event-bus/', 256),
 }
 
-/** The assumed size of an arbitrary token. */
+/** The assumed size of a CDK token after CloudFormation resolves it. */
 export const MAX_TOKEN_BYTES = placeholders.other.length
 
 /**

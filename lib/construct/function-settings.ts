@@ -9,7 +9,7 @@ import { acknowledge } from '../shared/nag.js'
 import { secretPermissions } from './permissions.js'
 import { MAX_TOKEN_BYTES, type Variable } from './environment.js'
 
-/** Lambda allows an environment of 4,096 bytes, measured as JSON. The rest is for NODE_OPTIONS. */
+/** Lambda limits the environment to 4,096 bytes of JSON. Reserve 64 bytes for NODE_OPTIONS. */
 const MAX_ENVIRONMENT_BYTES = 4096 - 64
 
 /**
@@ -31,7 +31,10 @@ export class FunctionSettings extends Construct {
     super(scope, id)
   }
 
-  /** Values that change whenever a setting changes. The revision covers stored settings that don't contain references. */
+  /**
+   * Values that change whenever a setting changes, used to trigger the migration. Stored settings without CDK tokens are
+   * represented by the revision variable.
+   */
   get fingerprint(): Readonly<Record<string, string>> {
     return { ...this.#environment, ...this.#storedReferences }
   }
@@ -88,7 +91,10 @@ function valuesOf(variables: readonly Variable[]): Readonly<Record<string, strin
   return Object.fromEntries(variables.map(({ name, value }) => [name, value]))
 }
 
-/** Estimates the resolved size. Each piece contains at most one ARN or URL, even if it has multiple tokens. */
+/**
+ * Estimates the deployed size of a comma-delimited piece of the settings. A piece contains at most one ARN or URL, even if it has
+ * multiple CDK tokens.
+ */
 function deployedBytes(piece: string): number {
   if (!Token.isUnresolved(piece)) return Buffer.byteLength(piece)
   const literal = Tokenization.reverseString(piece)

@@ -89,7 +89,10 @@ function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
   return Grant.addToPrincipal({ grantee, actions, resourceArns: [outbox.relay.functionArn] })
 }
 
-/** Only `on-demand` imports the name. Always export it so that changing the profile doesn't remove an export that's in use. */
+/**
+ * Exports the relay's name for a service in another stack. Only `on-demand` imports the name, but always export it so that
+ * changing the profile doesn't remove an export that's in use.
+ */
 function exportRelayName({ relay }: WrittenOutbox, grantee: IGrantable): void {
   if (!('addEnvironment' in grantee) || !Construct.isConstruct(grantee)) return
   const [from, to] = [relay, grantee].map((one) => enclosingStacks(one).at(-1))
@@ -126,7 +129,7 @@ function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGr
 function invokeByTag(outbox: WrittenOutbox, grantee: IGrantable): Grant {
   const { relay, installation } = outbox
   warnOfMissedRings(outbox, grantee, "is in a stack that cannot refer to the relay's name")
-  // Tags.of uses an aspect, and it's too late to add one during synthesis.
+  // Set the tag directly. Tags.of uses an aspect, and it's too late to add an aspect during synthesis.
   const resource = relay.node.defaultChild as CfnFunction
   resource.tags.setTag(RELAY_TAG, installation)
   const functions = { service: 'lambda', resource: 'function', resourceName: '*', arnFormat: ArnFormat.COLON_RESOURCE_NAME }

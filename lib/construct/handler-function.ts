@@ -15,7 +15,10 @@ import { FunctionSettings } from './function-settings.js'
 import type { Variable } from './environment.js'
 import { deadLetterPermissions, networkPermissions } from './permissions.js'
 
-/** The CDK assumes 150 characters per ARN when splitting large policies, but generated bus and topic ARNs can be longer. */
+/**
+ * Raises the ARN length that the CDK assumes when splitting large policies. Generated bus and topic ARNs can exceed the default
+ * of 150.
+ */
 const ARN_SIZE_KEY = '@aws-cdk/aws-iam.arnSizeEstimate'
 const ARN_SIZE = 180
 
@@ -103,8 +106,8 @@ export class HandlerFunction extends Construct {
       // Consumers can write further events, so long invocation chains are legitimate. Lambda's loop detection would interrupt a
       // business process after about 16 invocations.
       ...(props.handler === 'relay' ? { recursiveLoop: RecursiveLoop.ALLOW } : {}),
-      // Scheduler and CloudFormation invoke asynchronously, and both invoke again automatically. Drop an invocation that can't
-      // run promptly instead of replaying it later.
+      // Don't retry or queue failed invocations for long. Scheduler and CloudFormation both invoke the function again
+      // automatically, so a late replay isn't needed.
       retryAttempts: 0,
       maxEventAge: Duration.minutes(1),
       // SqsDestination is not used, because it also grants permission to inspect the queue.
@@ -141,19 +144,20 @@ export class HandlerFunction extends Construct {
 
   /** Returns whether the function's code calls the AWS service with this endpoint name. */
   calls(service: string): boolean {
-    // CloudFormation's reply URL is presigned, and the permission to invoke functions is in a separate policy.
+    // S3 and Lambda calls can't be inferred from `#actions`. CloudFormation's response URL is presigned, and invoke permissions
+    // are in a separate policy.
     if (service === 's3') return this.handler === 'migrate'
     if (service === 'lambda') return this.handler === 'relay' || this.handler === 'cleanup'
     const { length } = this.#actions.filter((action) => action.startsWith(`${service}:`))
     if (service !== 'secretsmanager') return length > 0
-    // The Data API reads one secret on the function's behalf.
+    // Don't count the database secret if the Data API reads it on the function's behalf.
     return this.settings.areStored || length > (this.calls('rds-data') ? 1 : 0)
   }
 
   /** Keeps CloudFormation from changing the function, its settings or its permissions before the dependencies are ready. */
   updateAfter(...dependencies: readonly IDependable[]): void {
     for (const part of [this.function, this.settings, this.#policy]) part.node.addDependency(...dependencies)
-    // At synthesis the CDK moves the statements that do not fit into the inline policy to managed policies.
+    // Also add the dependencies to any managed policies that the CDK creates at synthesis when the inline policy overflows.
     Aspects.of(this.role).add({
       visit(child) {
         if (child instanceof ManagedPolicy) child.node.addDependency(...dependencies)
@@ -161,7 +165,10 @@ export class HandlerFunction extends Construct {
     })
   }
 
-  /** A property injector can give the function a role or a VPC for which it lacks permissions. */
+  /**
+   * Warns if a property injector replaced the function's role or added a VPC, which leaves the function without required
+   * permissions.
+   */
   #warnOfInjectedProps(hasNetwork: boolean): void {
     if (this.function.role !== this.role)
       warn(

@@ -6,7 +6,7 @@ import { MAX_INSTALLATION_CHARACTERS } from '../../src/core/model/database-user.
 import type { OutboxPlace } from './cluster.js'
 import { warn } from '../shared/warnings.js'
 
-/** The length of the digest that distinguishes two long paths. */
+/** The length of the hash suffix that keeps truncated installation names unique. */
 const DIGEST_CHARACTERS = 8
 
 /**

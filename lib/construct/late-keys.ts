@@ -41,10 +41,10 @@ export function checkFailedInvocationsKey(queue: IQueue, senders: readonly Handl
 }
 
 function grantAdvice({ resource }: FinalKey, functions: readonly HandlerFunction[]): string {
-  // The type of migrateFunction includes undefined.
+  // The suggested code needs a non-null assertion because `migrateFunction` can be undefined.
   const calls = functions.map(
     ({ handler }) => `key.grantEncryptDecrypt(outbox.${handler}Function${handler === 'migrate' ? '!' : ''})`,
   )
-  // A grant on an imported alias does nothing.
+  // Suggest importing the key by ARN because a grant on an imported alias has no effect.
   return `${resource === undefined ? 'Import the key with Key.fromKeyArn, and call' : 'Call'} ${calls.join('; ')}`
 }

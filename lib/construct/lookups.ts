@@ -14,7 +14,7 @@ export function isDummy(value: unknown): value is string {
 /** Returns whether a parameter or database lookup is pending. Other lookups return dummy values that pass validation. */
 export function isLookupPending({ node }: IConstruct): boolean {
   const stacks = node.root.node.findAll().filter((one) => Stack.isStack(one))
-  // The CDK has no public way to read this before synthesis.
+  // Read a private field because the CDK doesn't expose pending lookups before synthesis.
   const missing = stacks.flatMap((stack) => (Reflect.get(stack, '_missingContext') ?? []) as readonly { provider: string }[])
   return missing.some(({ provider }) => provider === 'ssm' || provider === 'cc-api-provider')
 }
@@ -26,7 +26,7 @@ export function replacePendingLookups<Props>(scope: IConstruct, props: Props): P
 
 function replaceDummies(key: string, value: unknown): unknown {
   if (isDummy(value)) return placeholderFor(key, value)
-  // A cluster that is being looked up has no security groups yet.
+  // Omit numbers parsed from dummy values and the empty security group list of a cluster that's still being looked up.
   if (isNotANumber(value) || (key === 'securityGroups' && Array.isArray(value) && value.length === 0)) return undefined
   if (Array.isArray(value)) return value.map((item) => replaceDummies(key, item))
   if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value

@@ -27,7 +27,8 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
   const migration = new CustomResource(scope, id, {
     resourceType: props.resourceType ?? 'Custom::OutboxMigration',
     serviceToken: props.function.function.functionArn,
-    // The invocation may be queued for a minute (handler-function.ts). No response can arrive after this timeout.
+    // Wait for the function's timeout plus the minute that an invocation can be queued (handler-function.ts) and a margin. No
+    // response can arrive later.
     serviceTimeout: timeout.plus(Duration.seconds(90)),
     properties: {
       Release: FileSystem.fingerprint(handlerFolder('migrate')),

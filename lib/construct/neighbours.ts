@@ -36,7 +36,7 @@ export function registerOutbox(outbox: Neighbour): void {
   outboxes.set(root, [...others, outbox])
 }
 
-/** A PostgreSQL schema belongs to one database, whereas a MySQL schema is shared by the whole cluster. */
+/** Rejects two outboxes in the same schema. A PostgreSQL schema belongs to one database, but a MySQL schema is cluster-wide. */
 function checkSchemaCollision({ construct, place }: Neighbour, other: Neighbour): void {
   const { clusterArn, server, database, schema } = place
   const isSameCluster = clusterArn !== undefined && other.place.clusterArn === clusterArn
@@ -51,7 +51,7 @@ function checkSchemaCollision({ construct, place }: Neighbour, other: Neighbour)
   if (engine === undefined) warn(construct, 'schemaMayCollide', `schema ${problem('if the cluster runs MySQL')}`)
 }
 
-/** Stages often reuse names, which is safe if they're in different accounts or regions. */
+/** Returns whether two outboxes might deploy to the same account and region. If not, they can safely use the same name. */
 function mayShareAccount(one: Neighbour, other: Neighbour): boolean {
   const [first, second] = [Stack.of(one.construct), Stack.of(other.construct)]
   return (['account', 'region'] as const).every(

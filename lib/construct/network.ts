@@ -29,7 +29,10 @@ export class OutboxNetwork extends Construct {
   readonly connections: Connections
   /** Whether the subnets are placeholders from a pending VPC lookup. */
   readonly isPendingLookup: boolean
-  /** The rules and VPC endpoints that the migration depends on, including for its response to a delete request. */
+  /**
+   * The security group rules and VPC endpoints that must exist whenever the migrate function runs, including during stack
+   * deletion.
+   */
   readonly ready = new DependencyGroup()
 
   constructor(
@@ -61,7 +64,7 @@ export class OutboxNetwork extends Construct {
     for (const source of this.connections.securityGroups) {
       const groups = [source, ...server.securityGroups]
       const before = new Set(groups.flatMap(({ node }) => node.children))
-      // The CDK warns of an outbound rule in a group that already allows everything.
+      // If the group allows all outbound traffic, add only the ingress rule. A redundant egress rule causes a CDK warning.
       if (!source.allowAllOutbound) source.connections.allowTo(server, Port.tcp(port), DESCRIPTION)
       else for (const group of server.securityGroups) group.addIngressRule(source, Port.tcp(port), DESCRIPTION, true)
       // Depend only on the new rules. Existing rules may reference constructs that depend on the outbox.
@@ -81,7 +84,7 @@ export class OutboxNetwork extends Construct {
       new SecurityGroup(this, 'SecurityGroup', { vpc: this.vpc, description: DESCRIPTION, allowAllOutbound })
     if (given === undefined) return [create(true)]
     const needsOwn = given.length < MAX_SECURITY_GROUPS && given.some((group) => this.#isShared(group))
-    // Leave all other outbound access to the app's groups.
+    // Disable `allowAllOutbound` on the extra group so that it doesn't override the restrictions in the app's groups.
     return needsOwn ? [...given, create(false)] : given
   }
 

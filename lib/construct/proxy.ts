@@ -36,7 +36,7 @@ export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: r
   const role = roleOf(resource)
   const statements = secrets.flatMap((secret) => secretPermissions(secret, ['secretsmanager:GetSecretValue'], ['kms:Decrypt']))
   for (const statement of statements) role?.addToPrincipalPolicy(statement)
-  // An immutable imported role silently ignores new statements.
+  // Warn if the role wasn't found or is an immutable import, which silently ignores new statements.
   if (role === undefined || !(Role.isRole(role) || role.node.children.some((child) => child instanceof Policy)))
     warn(scope, 'proxyNeedsSecrets', `Allow the proxy's role to read the functions' database secrets. ${advice}`)
 }

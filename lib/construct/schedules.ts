@@ -13,7 +13,7 @@ export interface TickProps {
   readonly target: IFunction
   /** @default - Scheduler's own event */
   readonly input?: ScheduleTargetInput
-  /** @default - failed invocations aren't retried */
+  /** The relay profile. Failed invocations are only retried with `on-demand`. */
   readonly profile?: Profile
 }
 
@@ -23,7 +23,7 @@ export interface TickProps {
  */
 export function tick(scope: Construct, id: string, props: TickProps): Schedule {
   const { functionArn } = props.target
-  // The role that the target creates by default could also invoke every version and alias.
+  // Create the role explicitly because the CDK's default role could also invoke every version and alias of the function.
   const role = new Role(scope, `${id}Role`, {
     assumedBy: schedulerPrincipal(scope),
     inlinePolicies: {

@@ -12,7 +12,7 @@ import { createInvokePolicy } from './permissions.js'
 import type { HandlerFunction } from './handler-function.js'
 import { schedulerPrincipal } from './schedules.js'
 
-/** Enough for the JSON with a group name and two ARNs, even if the role has a path. */
+/** The estimated maximum length of OUTBOX_WAKE_UPS, which contains a group name and two ARNs. Allows for a role with a path. */
 const MAX_SETTING_LENGTH = 500
 
 interface WakeUpsProps {
@@ -24,7 +24,7 @@ interface WakeUpsProps {
 
 /** Triggers for the `on-demand` profile. Wake-ups invoke the monitor, and deployments invoke the other functions. */
 export class WakeUps extends Construct {
-  /** Deleting the group also deletes pending wake-ups. */
+  /** The schedule group for wake-ups. Deleting it also deletes pending wake-ups. */
   readonly group: ScheduleGroup
   readonly relayVariable: Variable
   readonly monitorVariable: Variable
@@ -37,7 +37,7 @@ export class WakeUps extends Construct {
     this.#relay = relay.function
     this.group = new ScheduleGroup(this, 'Group', { removalPolicy: RemovalPolicy.DESTROY })
     const role = new Role(this, 'Role', { assumedBy: schedulerPrincipal(this) })
-    // Scheduler only checks this permission when a wake-up fires, so it must exist before the relay schedules one.
+    // Create the invoke policy before the relay. Without it, scheduling a wake-up would succeed but the wake-up would fail.
     relay.function.node.defaultChild?.node.addDependency(createInvokePolicy(this, role, [monitor.function]))
     createInvokePolicy(monitor, monitor.role, [relay.function])
 
@@ -67,10 +67,12 @@ export class WakeUps extends Construct {
     this.relayVariable = variable({ monitorArn: monitor.function.functionArn })
     this.monitorVariable = variable({})
     keepInvocations(monitor.function, 2)
-    // The helper schedules wake-ups for relay invocations that Lambda dropped, so its events must stay queued during throttling.
+    // The helper schedules wake-ups for relay invocations that Lambda dropped, so keep helper invocations queued during
+    // throttling.
     keepInvocations(helper, 0)
 
-    // A migration can make events due, and the missing-data alarms need a data point before the first scheduled invocation.
+    // Invoke the functions after each deployment. A migration can make events due, and the missing-data alarms need a data point
+    // before the first scheduled invocation.
     this.#deployed = new Rule(this, 'Deployed', {
       description: `Outbox ${installation}: starts the functions after a deployment`,
       eventPattern: {

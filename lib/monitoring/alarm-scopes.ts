@@ -1,7 +1,7 @@
 import { NestedStack } from 'aws-cdk-lib'
 import type { Construct } from 'constructs'
 
-/** The alarms of this many destinations stay well within a nested stack's 200 parameters and 200 outputs. */
+/** The number of destinations per alarm stack, chosen to stay well within the limits of 200 parameters and 200 outputs. */
 export const DESTINATIONS_PER_STACK = 50
 
 /**

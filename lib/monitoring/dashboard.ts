@@ -27,9 +27,9 @@ export interface OutboxDashboardProps {
   readonly runbookUrl?: string | undefined
 }
 
-/** Widths are measured on a grid of 24 columns. */
+/** One third of the width of the dashboard's 24-column grid. */
 const THIRD = 8
-/** CloudWatch rejects a status widget with more alarms. */
+/** CloudWatch's limit for an alarm status widget. */
 const MAX_ALARMS_PER_WIDGET = 100
 
 /** Shows the alarms, the backlog, each destination's activity and the functions on one page. */
@@ -123,7 +123,7 @@ export class OutboxDashboard {
   /** Shows the latency of test events through a destination. */
   addCanary(destination: string, alarm: Alarm): void {
     this.addAlarm(alarm)
-    // CloudWatch rejects a graph without metrics.
+    // Add the graph with the first canary because CloudWatch rejects a graph without metrics.
     if (this.#canaries++ === 0) this.#dashboard.addWidgets(this.#canary)
     this.#canary.addLeftMetric(this.#of(destination, 'CanaryAge', destination, Stats.MAXIMUM))
   }

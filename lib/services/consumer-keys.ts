@@ -36,7 +36,7 @@ export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrA
   // Import the key so that the CDK doesn't add the topic to its policy. That would create a cycle if the key is in an earlier
   // stack or also encrypts the topic.
   if (aliasNameOf(key) === undefined) return Key.fromKeyArn(scope, 'Key', key.keyArn)
-  // The CDK's own grant on an alias does nothing.
+  // Grant access explicitly because the CDK's grant has no effect on an imported alias.
   for (const statement of keyPermissions(key, ['kms:Decrypt'], `sqs.${handler.env.region}.amazonaws.com`))
     handler.addToRolePolicy(statement)
   return key

@@ -20,7 +20,8 @@ export function admitToKey(key: IKey, { service, account }: Sender): boolean {
     principals: [new ServicePrincipal(service)],
     actions: [...SERVICE_KEY_ACTIONS],
     resources: ['*'],
-    // Not every service tells KMS the source account, and a denied call would drop the message silently.
+    // Use `IfExists` because some services don't pass the source account to KMS, and a denied call would silently drop the
+    // message.
     conditions: { StringEqualsIfExists: { 'aws:SourceAccount': account } },
   })
   return key.addToResourcePolicy(statement).statementAdded

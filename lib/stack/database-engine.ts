@@ -19,7 +19,7 @@ export const engineProps: Readonly<Record<ClusterEngine, (version: string) => En
     port: 5432,
     masterName: 'postgres',
     parameters: {
-      // The DETAIL field in log messages can include row data, such as payloads.
+      // Omit the DETAIL field from log messages because it can include row data, such as payloads.
       log_error_verbosity: 'terse',
       'rds.force_ssl': '1',
     },

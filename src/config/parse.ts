@@ -53,7 +53,7 @@ function parseOne(setting: Setting<unknown>, text: string | undefined): unknown 
   throw new ConfigurationError(setting.env, `${setting.env} is invalid: ${problems.join('; ')}. Seen: ${seen}`)
 }
 
-/** Shows only the invalid part of a JSON variable because other parts may contain a token. */
+/** Shows only the invalid part of a JSON variable because other parts may contain credentials. */
 function showPart(variable: string, json: string, path: readonly PropertyKey[]): string {
   try {
     return showSetting(z.core.toDotPath([variable, ...path]), valueAt(JSON.parse(json), path))

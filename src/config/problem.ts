@@ -62,7 +62,7 @@ const expectedForms: readonly (readonly [setting: RegExp, form: RegExp | null])[
   [URL_SETTING, /^\w+:\/\/|^[a-z\d-]+(\.[a-z\d-]+)+(:\d+)?(\/|$)/],
   [/(^|\.)auth$/, /^(aws|msk|iam|sasl|scram|sha|plain|oauth|bearer|gssapi|m?tls|ssl|none|256|512|[_/-])+$/i],
   [/(^|\.)headers($|[.[])(?!.*\.(field|header)$)/, null],
-  // A string with a colon or slash may be a webhook URL or JSON with its quotes stripped by a shell.
+  // Hide strings with a colon or slash, which may be a webhook URL or JSON with its quotes stripped by a shell.
   [/^(OUTBOX_DESTINATIONS|destinations)(\.[^.]+|\[[^\]]+\])?$/, /^arn:|^[^:/]*$/],
 ]
 

@@ -19,7 +19,7 @@ export interface StoredSettings {
   readonly variables: Readonly<Record<string, string>>
 }
 
-/** A secret holds 65,536 bytes, which leaves room for the header. */
+/** The maximum size of a part's body. It leaves room for the header within the 65,536-byte limit for a secret. */
 const MAX_PART_BYTES = 65_000
 
 const header = (revision: string, index: number, count: number): string => `${revision} ${index + 1}/${count}\n`

@@ -12,7 +12,10 @@ import type { JobContext, JobRun } from './job.js'
 
 interface MonitorSettings {
   readonly installation: string
-  /** Omitted by relay processes because their alert rule covers every destination in the database. */
+  /**
+   * The destinations that the relay serves. Relay processes omit this because their alert rule covers every destination in the
+   * database.
+   */
   readonly deployedDestinations?: readonly string[] | null
 }
 
@@ -32,7 +35,7 @@ export function createMonitor({
       await checkDebeziumLog({ store, backlogs, telemetry, deadline })
       await checkReplicationSlot({ store, backlogs, telemetry, deadline })
       await checkHorizon(store, telemetry, deadline)
-      // Run this check last. A manually configured role might not have its privileges, and that must not block the other checks.
+      // Run this check last so that the other checks still run if a manually configured role can't read refused rows.
       await checkRefusedRows(store, telemetry, deadline)
       return backlogs
     })

@@ -55,7 +55,8 @@ export function createRelay(
     )
     const loopAtStart = performance.eventLoopUtilization()
     const opened = await publishers.open(telemetry, account)
-    // With `on-demand`, the alarm clears only on an explicit 0. Emit it in the same minute as any count that `open` reported.
+    // With `on-demand`, the missing destinations alarm only clears on an explicit 0. Emit the 0 in the same minute as any count
+    // from `open` so that it can't clear the alarm by mistake.
     if (settings.profile === 'on-demand') telemetry.metric('DestinationsMissing', 0)
     const totals = await relayPass({
       store,

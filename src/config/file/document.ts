@@ -69,7 +69,7 @@ export class ConfigDocument {
     return `${this.file}:${lines.length}:${(lines.at(-1) ?? '').length + 1}`
   }
 
-  /** Runs before a tree is built so that deep nesting cannot overflow the stack. */
+  /** Checks the syntax and size limits before building the tree so that deep nesting can't overflow the stack. */
   #checkSyntax(): void {
     const { text, hasInvalidBytes } = this.source
     const refuseAt = (offset: number, problem: string): never => {

@@ -15,7 +15,7 @@ export interface ProcessSettings extends ResolvedTuning {
   readonly destinations: Destinations
   /** Only used to detect drift from the routes stored in the database. */
   readonly routes: readonly Route[]
-  /** Only used to detect drift. Null if the file omits it. */
+  /** The backlog alarm threshold, or null if the file omits it. Only used to detect drift from the database. */
   readonly backlogAgeSeconds: number | null
   /** The file's stack-only properties. Includes `cluster`, even though the process can use it to connect. */
   readonly stackProperties: readonly string[]

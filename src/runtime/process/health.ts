@@ -2,9 +2,12 @@ import type { Clock } from '../../core/model/clock.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import type { OutboxStore } from '../../core/ports/index.js'
 
-/** A working relay calls the database every second, except while it waits for a request to a destination. */
+/**
+ * How long the relay stays ready without a database response, in addition to the request timeout. A healthy relay calls the
+ * database every second unless it's waiting for a destination.
+ */
 const SILENCE_MS = 5000
-/** Every step has a timeout, so a run that's this far past its deadline is stuck. */
+/** How far past its deadline a run can be before the liveness check fails. Every step has a timeout, so such a run is stuck. */
 const STUCK_MS = 60_000
 
 /** Determines a relay process's liveness and readiness. The messages are safe to expose without authentication. */

@@ -37,7 +37,7 @@ export interface ProcessSignals {
 /** Runs the jobs on one shared connection pool. As in Lambda, each run checks the schema and has an ID and a deadline. */
 export class ProcessJobs {
   readonly health: Health
-  /** The relay holds events only while this is set. */
+  /** The relay run in progress, if any. The process only has claimed events while this is set. */
   passInFlight: Promise<unknown> | undefined
   readonly #outbox: OutboxHandle
   readonly #relay: ReturnType<typeof createRelay>
@@ -68,7 +68,7 @@ export class ProcessJobs {
     return countWaiting(this.#leftovers)
   }
 
-  /** Other reasons for undelivered events at the last measurement. */
+  /** Delivery problems that the backlog doesn't show, as of the monitor's last measurement. */
   get obstacles(): readonly string[] {
     return this.#obstacles
   }
@@ -120,7 +120,7 @@ export class ProcessJobs {
     })
     const names = Object.keys(settings.destinations)
     const unmigrated = names.filter((name) => !backlogs.some((one) => one.configured && one.destination === name))
-    // Destinations missing from this file might be former names of its unmigrated destinations, so include their events.
+    // If any destination isn't migrated yet, count all backlogs. It may have been renamed, leaving its events under the old name.
     this.#leftovers = { runSeconds, backlogs: unmigrated.length > 0 ? backlogs : this.#served(backlogs) }
     const isSlotDown = this.telemetry.measured('ReplicationSlotDown') > 0
     const slot = isSlotDown ? await this.#outbox.store.replicationSlot(this.#newRun(this.#timeoutMs)) : null
@@ -198,7 +198,7 @@ export class ProcessJobs {
     }
   }
 
-  /** Also throws during shutdown to prevent new runs from starting. */
+  /** Checks the schema. Also throws during shutdown to prevent new runs from starting. */
   async #requireSchema(timeoutMs = this.#timeoutMs): Promise<void> {
     await this.#outbox.requireSchema(unlessStopped(deadlineAfter(systemClock, timeoutMs), this.signals.stop))
     this.signals.stop.throwIfAborted()

@@ -6,7 +6,7 @@ import type { MetricName } from '../../core/ports/index.js'
 /** A snapshot of the backlogs that a process is responsible for. */
 export interface Leftovers {
   readonly backlogs: readonly Backlog[]
-  /** With `once`, events older than this should have been delivered. `Infinity` for a long-running process. */
+  /** The time since a `once` run started. Older events should have been delivered. `Infinity` for a long-running process. */
   readonly runSeconds: number
 }
 
@@ -41,7 +41,7 @@ export function findObstacles(
   measured: (name: MetricName) => number,
   slot: ReplicationSlot | null,
 ): readonly string[] {
-  // A slot that is only inactive keeps the records until the connector reads it again.
+  // An inactive slot doesn't lose records. It retains them until the connector reconnects.
   const losesRecords = slot !== null && slot.state !== 'active' && slot.state !== 'inactive'
   return [
     ...(servesNothing

@@ -13,7 +13,7 @@ import { type HttpReply, type HttpServer, metricsReply, serveHttp } from './http
 import { ProcessJobs } from './jobs.js'
 import { ProcessTelemetry } from './telemetry.js'
 
-/** ECS and Kubernetes kill a process 30 s after SIGTERM. */
+/** The default shutdown timeout. It ends before ECS and Kubernetes kill the process, 30 seconds after SIGTERM. */
 export const DEFAULT_GRACE_SECONDS = 25
 const MONITOR_INTERVAL_MS = 30_000
 const CLEANUP_INTERVAL_MS = 300_000
@@ -36,7 +36,8 @@ async function runJobs(connection: DatabaseOptions, settings: ProcessSettings, o
   const stop = signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal])
   const telemetry = new ProcessTelemetry(settings, options.log)
   const onStall = createStallLogger(telemetry, systemClock)
-  // Don't limit calls in a long-running relay. Abandoning a settlement early would cause duplicate deliveries.
+  // Only limit the duration of database calls with `once`. In a long-running relay, abandoning a settlement early would cause
+  // duplicate deliveries.
   const maxCallMs = options.once === true ? connection.defaultDeadlineMs : undefined
   const jobs = new ProcessJobs({ ...connection, onStall, maxCallMs }, settings, telemetry, { stop, closed: closed.signal })
   let server: HttpServer | undefined
@@ -106,7 +107,7 @@ async function runForever(jobs: ProcessJobs, telemetry: ProcessTelemetry, stop: 
 
 function isPermanentError(error: unknown): boolean {
   if (!(error instanceof SqlError)) return error instanceof ConfigurationError || error instanceof SchemaError
-  // The Data API returns the same error for a missing secret and a Secrets Manager timeout.
+  // Check the message because the Data API uses the same error name for a missing secret and a Secrets Manager timeout.
   if (error.errorName === 'SecretsErrorException') return !/timed? ?out/i.test(error.message)
   return error.kind === 'permanent' || error instanceof CredentialsRefusedError
 }

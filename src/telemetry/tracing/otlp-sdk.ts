@@ -39,7 +39,7 @@ export function createOtlpSdk(options: OtlpSdkOptions): OtlpSdk {
   const Exporter = protocol === 'http/json' ? JsonExporter : ProtobufExporter
   const otlp = new Exporter({ url, httpAgentOptions, concurrencyLimit: MAX_REQUESTS })
 
-  // The SDK reports failures and a full queue only to its global logger, which belongs to the application.
+  // Track export failures and queue length here because the SDK only reports problems to the application's global logger.
   let queued = 0
   const exporter: SpanExporter = {
     export(spans, done) {
@@ -62,7 +62,7 @@ export function createOtlpSdk(options: OtlpSdkOptions): OtlpSdk {
     batches.onEnd(span)
   }
   const flush = async (): Promise<void> => {
-    // The processor waits only for the requests that this call starts.
+    // Also flush the exporter because the processor doesn't wait for requests that were already in flight.
     await Promise.allSettled([batches.forceFlush()])
     await Promise.allSettled([otlp.forceFlush()])
   }

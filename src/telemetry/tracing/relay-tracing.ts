@@ -7,11 +7,11 @@ import type { OtlpSdk } from './otlp-sdk.js'
 import { readOtlpSettings } from './otlp-settings.js'
 import { SendSpans } from './send-spans.js'
 
-/** A flush waits at most this long. It is half of the time that a Lambda invocation reserves for returning. */
+/** The timeout for flushing spans. It's half of the time reserved at the end of a Lambda invocation. */
 export const FLUSH_TIMEOUT_MS = 1000
 /** After a flush times out, later flushes skip waiting for the collector for this long. */
 export const NO_WAIT_MS = 60_000
-/** How long exports must succeed before another loss is logged. */
+/** How long span exports must succeed before `spans-lost` can be logged again. */
 export const RECOVERED_MS = 600_000
 
 export interface RelayTracingSettings {

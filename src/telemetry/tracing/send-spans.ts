@@ -97,7 +97,7 @@ function operationOf(name: string, settings: Destination): Operation {
 /** Returns the queue, topic, exchange or bus name, which is usually the last part of the URL or ARN. */
 function resourceNameOf(settings: Destination): string {
   if (settings.type === 'webhook') return ''
-  // This ARN has an id after the name.
+  // A Custom Event Bus ARN ends with an ID, so the name isn't the last segment.
   if (settings.type === 'eventbridgev2') return settings.eventBusArn.split('/')[1] ?? ''
   return settings.type === 'rabbitmq' ? settings.exchange : targetOf(settings).replace(/^.*[:/]/, '')
 }
