@@ -14,7 +14,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a secret without its suffix',
     { cluster: { ...cluster, secretArn: 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders' } },
-    'cluster.secretArn must be the ARN of a secret, complete with its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf). Seen: "arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders"',
+    'cluster.secretArn must be the ARN of a secret, including its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf). Seen: "arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders"',
   ],
   ['no database', { cluster: { ...cluster, database: undefined } }, 'cluster.database is missing. It must be a string'],
   [
@@ -35,7 +35,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a secret for a cluster that is not there yet',
     { cluster: { create: {}, secretArn: cluster.secretArn, database: 'orders' } },
-    'cluster.secretArn applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove it',
+    'cluster.secretArn applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove this property',
   ],
   [
     'a name that RDS gives to no database',
