@@ -4,7 +4,7 @@ export type DestinationCounts = readonly { readonly destination: string; readonl
 /** The number of events that an action changed, or would change in a preview. */
 export interface ActionCounts {
   readonly events: number
-  /** For a reroute or replay, these are the targets. */
+  /** The number of events per destination. For a reroute or replay, these are the target destinations. */
   readonly destinations?: DestinationCounts
   /** For a reroute, the destinations that the events are moved from. */
   readonly sources?: DestinationCounts

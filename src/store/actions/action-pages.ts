@@ -26,7 +26,7 @@ export async function* pagesOf(
   const filter = (whole.aggregateId ?? whole.orderingKey) === undefined ? whole : { ...whole, part: {} }
   if (action === 'replay') return yield* pagesOfPeriod(executor, schema, filter, options)
   for await (const page of queuePages(executor, schema, options)) {
-    // An earlier release's choose.sql would ignore `part`.
+    // Don't page on an older schema because its choose.sql ignores `part` and would return the same events for every page.
     if (page === undefined || (page.after === undefined && (await isSchemaBehind(executor, schema, options)))) return yield filter
     yield { ...filter, part: page }
   }

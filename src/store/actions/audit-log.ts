@@ -26,7 +26,7 @@ export interface AuditSearch {
   readonly limit: number
 }
 
-/** A filter can list any number of IDs. Larger filters are read in chunks to fit the Data API's row size limit. */
+/** A filter can list any number of IDs. Filters above this size are read in chunks to fit the Data API's row size limit. */
 const MAX_INLINE_FILTER_BYTES = 48_000
 /** Number of entries to search per statement. */
 const PAGE_ENTRIES = 10_000
@@ -45,7 +45,7 @@ export async function searchAuditLog(
   options?: PagingOptions,
 ): Promise<readonly AuditEntry[]> {
   const { quoted, dialect } = await engineOf(executor, options)
-  // Operators know both of these actions as "retry", so make them searchable by that name.
+  // Operators know both `redrive` and a `send` of pending events as "retry", so let a search for that word find them.
   const isRetry = `a.action = 'redrive' OR a.action = 'send' AND ${dialect.jsonText('a.filter', 'status')} = 'pending'`
   const searched = `CONCAT_WS(' ', a.actor, a.action, a.reason, ${dialect.asText('a.filter')}, CASE WHEN ${isRetry} THEN 'retry' END)`
   const found = search === undefined ? 'true' : `POSITION(:search IN LOWER(${searched})) > 0`

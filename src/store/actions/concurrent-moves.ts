@@ -17,8 +17,9 @@ export async function readPossibleTargets(executor: SqlExecutor, schema: string)
 export async function watchArrivals(executor: SqlExecutor, schema: string, destination: string): Promise<() => Promise<boolean>> {
   if (destination === '') return () => Promise.resolve(false)
   const { quoted, dialect } = await engineOf(executor)
-  // Relays route the oldest unrouted events first. Ignore events written after we read the routes, since they don't match any
-  // route and won't move. For NO_ICP and the `bytes` condition, see MySQL's lease_events.sql.
+  // Relays route the oldest unrouted events first, so a change in the oldest one means that events may have moved. Ignore events
+  // written after we read the routes, since they don't match any route and won't move. For NO_ICP and the `bytes` condition, see
+  // MySQL's lease_events.sql.
   const nextToRoute = `SELECT /*+ INDEX(s queue_next) NO_ICP(s) */ s.seq
     FROM ${quoted(schema)}.queue s
     WHERE s.destination = '' AND s.suspect = FALSE AND s.next_at <= ${dialect.timestamp(':routes_ms')} AND s.bytes >= 0

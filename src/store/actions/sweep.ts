@@ -10,7 +10,7 @@ import { conditionsFor } from '../shared/search.js'
 import { countQueued } from './actions.js'
 import { readPossibleTargets, watchArrivals } from './concurrent-moves.js'
 
-/** All source queues are merged in a single statement, which must fit the Data API's limit on SQL length. */
+/** Maximum number of source destinations per sweep. One statement reads all of them, and the Data API limits its length. */
 export const MAX_SWEPT_SOURCES = 100
 const HEAD_OF_KEY = '-9223372036854775807'
 const END_OF_KEY = '9223372036854775807'
@@ -93,7 +93,8 @@ async function* byKey(sweep: Sweep, destinations: readonly string[], moves: Move
       continue
     }
     const isWithinKey = from.seq !== HEAD_OF_KEY && from.seq !== END_OF_KEY
-    // Include arrivals from the previous check because they may have happened after the previous page was read.
+    // If events were moved into this queue, restart at the beginning of the current key to preserve its order. Also use the
+    // previous check's result because those events may have arrived after the previous page was read.
     const hasArrivals = (await moves.hasArrivals?.()) ?? false
     const mustGoBack = isWithinKey && (hasArrivals || hadArrivals)
     hadArrivals = hasArrivals

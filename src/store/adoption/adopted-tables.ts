@@ -11,7 +11,7 @@ export const MAX_IDLE_BACKFILL_SECONDS = 900
 
 /** A table as seen in the catalog. Empty fields are null or absent. */
 export interface TableState {
-  /** MySQL only. An account may be able to see the table's name but not its columns. */
+  /** MySQL only. The table's name, which an account may be able to see even if it can't see the columns. */
   readonly name?: string | null
   /** The type of each column. */
   readonly columns?: Readonly<Record<string, string>> | null
@@ -63,7 +63,7 @@ export async function findBrokenAdoptions(
     const state = JSON.parse(textOrNull(single(described.rows), 'state') ?? '{}') as TableState
     const found = findFault(definition, state) ?? (boolean(row, 'has_stopped') ? backfillStopped : undefined)
     if (found === undefined) continue
-    // `outbox adopt` may have replaced or removed the triggers since the record was read.
+    // Skip the table if its revision changed, since `outbox adopt` may have replaced or removed the triggers during this check.
     if (!(await readAdoptions()).some((current) => current['revision'] === row['revision'])) continue
     const { table, wasAlwaysMarked } = definition
     broken.push({ table: sourceOf(table), ...found, wasAlwaysMarked, seenBy: state.account })

@@ -49,7 +49,7 @@ export function fieldSql(engine: AdoptionEngine, { fields }: Adoption, field: Ev
   return mapped === undefined ? 'NULL' : engine.asText(field, mapped.kind, mapped.sql)
 }
 
-/** An expression can fail for a row, and so can the conversion of bytes to text. */
+/** Returns the fields that can raise an error for a row: expressions, and binary values that must be converted to text. */
 export const fieldsThatMayFail = ({ fields }: Adoption): readonly EventField[] =>
   fields.filter(({ isExpression, kind }) => isExpression || kind === 'binary').map(({ field }) => field)
 
@@ -169,8 +169,8 @@ export const lockHeldKeysStatements = (
   )
 
 /**
- * Prevents a poller from making a row pending between the send and mark statements. NOWAIT is omitted for tables without a key
- * because MySQL locks every row it scans, so any uncommitted INSERT would cause a failure.
+ * Locks a batch's rows so that the service's old poller can't make one pending between the send and mark statements. NOWAIT is
+ * omitted for tables without a key because MySQL locks every row it scans, so any uncommitted INSERT would cause a failure.
  */
 export const lockRowsStatement = (backfill: Backfill, batch: Batch): string => `SELECT COUNT(*) AS locked
 FROM (
@@ -223,7 +223,7 @@ GROUP BY 1`
 export const markStatement = (backfill: Backfill, batch: Batch): string =>
   backfill.engine.markRows(backfill.adoption, listed(backfill, batch), `${hasListedKey(backfill)} AND ${isDue(backfill)}`)
 
-/** With the condition in WHERE, PostgreSQL may read the whole table for each batch. */
+/** Counts a batch's pending rows. Uses CASE because a WHERE clause could make PostgreSQL scan the whole table per batch. */
 export const countPendingStatement = (backfill: Backfill, batch: Batch): string =>
   `SELECT COUNT(CASE WHEN ${isDue(backfill)} THEN 1 END) AS total
 ${fromBatch(backfill, batch)}`

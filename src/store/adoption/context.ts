@@ -72,7 +72,7 @@ export async function runAll(run: RunSql, statements: readonly string[]): Promis
   for (const sql of statements) await run(sql)
 }
 
-/** The delay between attempts. It's at least as long as one attempt can block writers. */
+/** The delay between attempts at a step. It gives writers at least as much time to run as one attempt can block them. */
 const PAUSE_MS = 2000
 
 /**

@@ -31,7 +31,8 @@ export function outcomesSql(engine: AdoptionEngine, schema: string, mapped: stri
     FROM ${mapped}
     ${UNLIMITED}`
 
-  // A new row gets a random ID if its derived ID is taken, so these rows can only collide with each other on UUIDs.
+  // `same_uuid` is only set if the source ID is itself a UUID. Other rows can't collide with each other on the event ID because a
+  // new row gets a random ID if its derived ID is taken.
   const againstStored = `SELECT place, source, source_id, event_id, content, is_keyed,
       CASE WHEN problem IS NULL THEN ${engine.secondsAhead(schema, 'checked.available_at')} END AS ahead,
       ${engine.digest('checked.idempotency_key')} AS same_key,

@@ -44,7 +44,7 @@ type Sql = Pick<AdoptionContext, 'engine' | 'schema'>
 
 export const isSource = ({ engine }: Sql, table: TableName): string => `source = ${engine.quoteText(sourceOf(table))}`
 
-/** Rows without a revision are only placeholders. */
+/** Selects the adoption records, skipping the placeholder rows from `reserveStatements`, which have no revision. */
 const selectRecords = ({ engine, schema }: Sql): string =>
   `SELECT state, revision, definition FROM ${engine.ownTable(schema, 'adoptions')} WHERE revision <> ''`
 
@@ -62,7 +62,7 @@ export async function readRecords(context: Sql & Pick<AdoptionContext, 'database
   return rows.map(toRecord)
 }
 
-/** Inserts placeholder rows before anything locks them. On MySQL, a trigger would otherwise take a gap lock. */
+/** Inserts placeholder rows for a table. On MySQL, a trigger that tried to lock a missing row would take a gap lock. */
 export function reserveStatements({ engine, schema }: Sql, table: TableName): readonly string[] {
   const source = engine.quoteText(sourceOf(table))
   return [

@@ -8,7 +8,7 @@ import { boolean, integer, integerOrNull, single, text, textOrNull } from '../sh
 import { MAX_IDLE_BACKFILL_SECONDS } from './adopted-tables.js'
 import { type PagingOptions, tablePages } from '../paging/keyset-pages.js'
 
-/** Caps the counts because a broken service can write millions of refused rows. */
+/** Maximum number of refused or held rows to count, since a broken service can write millions of them. */
 export const MAX_COUNTED_ROWS = 10_000
 
 /** The columns that store a refused row's event fields. */
@@ -31,7 +31,7 @@ export interface RefusedRow {
   readonly table: string
   /** The row's ID in the adopted table, truncated to 255 characters. */
   readonly sourceId: string | null
-  /** The id that its event will have. */
+  /** The event ID to use if the row is corrected and sent. */
   readonly eventId: string
   readonly refusedAtMs: number
   /** The column that caused the refusal. */
@@ -57,7 +57,7 @@ export interface RefusedGroup {
 
 const columnAtFault = `SUBSTRING(r.reason FROM 1 FOR POSITION(' ' IN CONCAT(r.reason, ' ')) - 1)`
 
-/** Keeps each page under the Data API's 1 MiB response limit. */
+/** Maximum number of refused rows to return per statement, which keeps responses under the Data API's 1 MiB limit. */
 const ROWS_PER_CALL = 250
 /** Number of rows to search per statement. */
 const PAGE_ROWS = 50_000

@@ -18,9 +18,10 @@ export async function configureDebezium(
   installation: string | null,
 ): Promise<void> {
   const rows = destinations
-    // In every release, the trigger skips destinations without a settings row and leaves their events to the relay.
+    // Omit destinations with a custom record format, which only the relay can produce. In every release, the trigger leaves a
+    // destination's events to the relay if it has no settings row.
     .filter(({ isShaped }) => isShaped !== true)
-    // Without a source, only the relay can encode a CloudEvent.
+    // The trigger needs a `source` to encode a CloudEvent. If there isn't one, leave the destination to the relay.
     .filter(({ format, source }) => format === 'raw' || (source ?? installation) !== null)
     .map(({ name, topic, format, source, maxBytes }) => ({
       name,

@@ -104,7 +104,10 @@ export interface MatchedKey {
   readonly blockedEvents: number
 }
 
-/** The total across all keys is capped at `maxBlockedEvents`. Uses the same definition of a blocker as spare_blockers.sql. */
+/**
+ * Groups a batch's queued events by ordering key and counts the events on blocked keys, up to `maxBlockedEvents` in total. Uses
+ * the same definition of a blocking event as spare_blockers.sql.
+ */
 export async function readMatchedKeys(
   executor: SqlExecutor,
   schema: string,

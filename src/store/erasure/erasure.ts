@@ -16,15 +16,15 @@ const MAX_BLOCKED_EVENTS = 100_000
 /** Describes the events that an erasure would remove. */
 export interface ErasurePreview {
   readonly events: number
-  /** How many of them were never delivered to any destination. */
+  /** Number of matching events that were never delivered to any destination. */
   readonly undelivered: number
-  /** How many of them are still pending or failed for some destination. */
+  /** Number of matching events that are still pending or failed for at least one destination. */
   readonly queued: number
-  /** The ids of up to ten of them. */
+  /** The IDs of up to ten matching events. */
   readonly sample: readonly string[]
   /** The events grouped by why they match, largest group first. Only the first 100 reasons found are included. */
   readonly matches: readonly MatchGroup[]
-  /** Number of other events that these events block. Relays will send them after the erasure. */
+  /** Number of other events that are blocked by the matching events and will be sent after the erasure. */
   readonly unblocked: number
   /** True if there were too many blocked events to count exactly. */
   readonly unblockedIsLowerBound: boolean

@@ -42,7 +42,7 @@ export interface Step {
 
 export interface EventDetails {
   readonly event: WrittenEvent
-  /** This is empty if the event was written while the trigger was disabled. */
+  /** The event's status at each destination. Empty if the event was written while the `enqueue` trigger was disabled. */
   readonly destinations: readonly (EventStatus & {
     /** Number of later events with the same ordering key at this destination. */
     readonly behind: number

@@ -9,7 +9,7 @@ import { integer, text, textOrNull } from '../shared/row.js'
 export interface Handling {
   /** Null for the unnamed inbox. */
   readonly consumer: string | null
-  /** Recorded before the handler runs, so it can be earlier than the relay's receipt. */
+  /** When the consumer recorded the event. That happens before its handler runs and can precede the relay's receipt. */
   readonly atMs: number
   /** Set if the event was reprocessed by a replay with `--again`. */
   readonly replayId: string | null

@@ -90,7 +90,7 @@ export async function searchInPages(
     let found: readonly SqlRow[] = []
     for (const range of ranges) found = found.concat(yield* scanRange(range))
     if (ranges.length < 2 || !isTimed(search)) return found
-    // For a time range, apply the limit by receipt time across all index ranges.
+    // Each index range was limited separately, so merge the results by receipt time and apply the limit again.
     return found.toSorted((a, b) => sign * (integer(a, 'since_ms') - integer(b, 'since_ms'))).slice(0, search.limit)
   }
 

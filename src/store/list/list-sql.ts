@@ -33,7 +33,7 @@ export const directionOf = ({ order }: EventSearch): string => (order === 'oldes
 const all = (conditions: readonly string[]): string => [...conditions, 'true'].join(' AND ')
 const hasOutcome = (search: EventSearch): string => `s.outcome IN ('${outcomesOf(search).join("', '")}')`
 const aliasOf = ({ table }: IndexRange): string => (table === 'events' ? 'e' : 's')
-// PostgreSQL ignores these hints.
+// Returns the MySQL hint that forces a range's index. PostgreSQL treats it as a comment.
 const hintOf = (range: IndexRange): string => `/*+ INDEX(${aliasOf(range)} ${range.index}) */`
 
 /** Returns a single query if its cost is bounded by the limit or a list of IDs. Returns undefined if paging is required. */
@@ -157,7 +157,7 @@ function matchesOfEvents(
 ): string {
   const { outbox, search } = context
   const direction = directionOf(search)
-  // LIMIT forces one lookup per event.
+  // LIMIT forces one index lookup per event instead of a join that could scan the whole table.
   const rowsOfEach = () => `CROSS JOIN LATERAL (
       SELECT /*+ INDEX(s ${table === 'queue' ? 'queue_event' : 'PRIMARY'}) */ s.destination
       FROM ${outbox}.${table} s
@@ -184,7 +184,7 @@ function isMatch(
   const { inQueue, inReceipts } = conditionsFor(search, parameters, dialect)
   if (table === 'queue') return `CASE WHEN ${all(inQueue())} THEN ${all(lookups)} END`
 
-  // Only the latest state of the event at its destination counts.
+  // A receipt only gives the event's current status if there's no later receipt and the event hasn't been queued again.
   const isLatest = [
     dialect.notExists(`${outbox}.receipts l
       WHERE l.event_id = s.event_id
@@ -219,7 +219,7 @@ function inPage({ dialect, search }: ListContext, range: IndexRange, page: Range
   return all([condition, ...inPeriod, ...compare(beyond, 'after'), ...compare(upTo, 'through')])
 }
 
-/** Unordered ranges are sorted by creation time. */
+/** Returns the ORDER BY columns for a range. If the range has no index order, sorts by the event's creation time. */
 function orderOf({ outbox, search }: ListContext, { order }: IndexRange): string {
   const columns = order?.columns ?? [`(SELECT e.created_at FROM ${outbox}.events e WHERE e.id = s.event_id)`, 's.event_id']
   return columns.map((column) => `${column} ${directionOf(search)}`).join(', ')

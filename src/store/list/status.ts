@@ -8,7 +8,7 @@ export interface EventStatus {
   readonly eventType: string
   readonly aggregateId: string | null
   readonly orderingKey: string | null
-  /** This is empty if the event has no route. */
+  /** The destination name, or an empty string if the event is unrouted. */
   readonly destination: string
   readonly status: StatusName
   /** When the event became due, failed, or was delivered or discarded. Null if the timestamp is infinite. */

@@ -21,7 +21,7 @@ export async function checkPlacement(
 
 const readOnlySql = {
   postgres: 'SELECT pg_is_in_recovery() AS read_only',
-  // Aurora readers only set innodb_read_only.
+  // Check both variables because Aurora readers only set innodb_read_only.
   mysql: 'SELECT @@GLOBAL.read_only OR @@GLOBAL.innodb_read_only AS read_only',
 }
 

@@ -5,7 +5,7 @@ import { columnSql, type ColumnDefinition, type SchemaStatement } from '../schem
 /** Schema drift that must be fixed manually because the fix can rewrite a table or lose data. */
 export interface SchemaProblem {
   readonly problem: string
-  /** The SQL that corrects it. */
+  /** The SQL that fixes the problem. */
   readonly cure: string
   /** The name of the index, if the problem is that the migration couldn't build it. */
   readonly unbuiltIndex?: string

@@ -58,7 +58,7 @@ export async function converge(
   // Upgrades apply one file at a time to avoid holding one table lock while waiting for another. New tables aren't in use yet.
   const isNew = found.recorded.length === 0 && !catalogue.has('table events')
   await applyFiles(definition.migrations, isNew && migration.hasTransactionalDdl ? 'together' : 'one by one')
-  // An outbox that has a trigger may be in use, even if it is empty.
+  // Skip the first-installation changes if a trigger exists. They block writers, and even an empty outbox may be in use.
   if (![...catalogue.keys()].some((key) => key.startsWith('trigger '))) await migration.completeFirstInstallation?.(context)
   const state = await restoreState(target, catalogue)
 
@@ -82,7 +82,7 @@ export async function converge(
 
   const grants = await planGrants(target, catalogue)
   if (!isRecorded(definition.grants) || grants.status === 'wrong') {
-    // If a concurrent migrator recorded the file, it also applied the grants.
+    // If a concurrent migrator recorded the grants file, it also applied the grants, so there's nothing left to run.
     const plan: PlanFile = (_executor, _file, isRecordedNow) =>
       Promise.resolve(isRecordedNow && !isRecorded(definition.grants) ? [] : grants.statements)
     applied.push(...(await migration.apply(context, [definition.grants], plan)))
@@ -138,14 +138,14 @@ export async function addOwnRoutines(
       planFile(missing, await readCatalogue(target, executor), false),
     )
   }
-  // An interrupted run may have created the routines without their grants.
+  // Check the grants even if no routines were missing, since an interrupted run may have created them without grants.
   const own = target.grants.filter(({ object }) => target.routines.includes(object))
   const grants = await planGrants({ ...target, grants: own }, catalogue)
   if (grants.status !== 'right') await migration.run(context, definition.grants.name, () => Promise.resolve(grants.statements))
   return files.map(({ name }) => name)
 }
 
-/** Returns the missing indexes that the views in these files force. MySQL can't create such a view without them. */
+/** Returns the missing indexes that these files' views reference in FORCE INDEX. MySQL can't create the views without them. */
 function findForcedIndexes(
   target: MigrationTarget,
   files: readonly SchemaFile[],
@@ -157,7 +157,10 @@ function findForcedIndexes(
   )
 }
 
-/** Without their indexes, the new functions would read the whole backlog in each claim. */
+/**
+ * Returns the missing indexes that this upgrade adds. They must be built before the new functions are installed, or every claim
+ * would scan the whole backlog.
+ */
 async function findNewIndexes(
   target: MigrationTarget,
   definition: SchemaDefinition,
@@ -171,7 +174,7 @@ async function findNewIndexes(
   )
 }
 
-/** Stops the upgrade if a build fails. Returns the updated catalog. */
+/** Builds indexes that the upgrade depends on and returns the updated catalog. Throws if a build fails. */
 async function buildRequiredIndexes(
   target: MigrationTarget,
   indexes: readonly IndexDefinition[],
@@ -198,7 +201,8 @@ function applyBatch(target: MigrationTarget, files: readonly SchemaFile[], catal
   return migration.apply(target.context, files, async (executor, file, isRecorded) => {
     const statements = migration.describe(file)
     const isRepeatable = file.version === null && statements.every(({ kind }) => kind === 'routine' || kind === 'view')
-    // Another migrator or an earlier attempt may have applied part of the file since we read the catalog.
+    // Reread the catalog unless the whole file is safe to rerun. Another migrator or an earlier attempt may have applied part of
+    // it.
     const current = isRepeatable && !isRecorded ? catalogue : await readCatalogueOf(target, statements, executor)
     return planFile(statements, current, isRecorded)
   })

@@ -8,7 +8,7 @@ import { countInPages, type PagingOptions } from '../paging/keyset-pages.js'
 
 /** Describes the health of the queue's tables. */
 export interface QueueHealth {
-  /** If this is false, new events are not queued. */
+  /** Whether the `enqueue` trigger is enabled. If it isn't, new events aren't queued. */
   readonly triggerOn: boolean
   /** Number of queue rows that refer to a manually deleted event. */
   readonly orphans: number
@@ -21,7 +21,7 @@ export interface QueueHealth {
 /** Describes the database user of a connection. */
 export interface DatabaseLogin {
   readonly user: string
-  /** A MySQL account is a user together with a host. */
+  /** MySQL only. The host part of the account name. */
   readonly host?: string
   /** The outbox roles that the user inherits privileges from. */
   readonly roles: readonly string[]
@@ -36,7 +36,7 @@ export interface RepairPage {
   readonly lost: number
 }
 
-/** Older schemas only have the `doctor` routine, which may not exist in newer MySQL outboxes. */
+/** The schema version that added `table_health`. Older schemas use `doctor`, which newer MySQL outboxes may not have. */
 const FIRST_SCHEMA_WITH_TABLE_HEALTH = 22
 
 export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<QueueHealth> {

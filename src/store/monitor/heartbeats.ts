@@ -25,7 +25,7 @@ export interface Heartbeats {
   } | null
 }
 
-/** Twice the default duration of a relay run. */
+/** A run is considered unfinished if it hasn't ended after this long. This is twice the default duration of a relay run. */
 const PASS_ENDS_WITHIN_SECONDS = 150
 
 const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach, secondsAgo }: SqlDialect): string => `SELECT
@@ -118,10 +118,13 @@ export interface MeasuredLoad {
 }
 
 const MAX_RECENT_PASSES = 20
-/** Ignore runs that finished this long before the latest run because their relay may have stopped. */
+/** Ignore the load from runs that finished more than this long before the latest run, since their relay may have stopped. */
 const RECENT_MS = 150_000
 
-/** Checks multiple runs because the latest may be from a relay that was idle or serves other destinations. */
+/**
+ * Reads the most recently measured load for each destination. Checks multiple runs because the latest may be from a relay that
+ * was idle or serves other destinations.
+ */
 export async function readLoads(
   executor: SqlExecutor,
   schema: string,

@@ -16,7 +16,7 @@ export interface EventTraits {
 
 export interface RejectedSample extends EventTraits {
   readonly dueMs: number
-  /** Null if an operator retried the event after its last attempt. */
+  /** The time of the last delivery attempt, or null if an operator has retried the event since then. */
   readonly triedMs: number | null
 }
 

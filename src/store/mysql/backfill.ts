@@ -5,9 +5,9 @@ import { quotedSchema } from './sql-name.js'
 /** The schema version that introduced `writer_locks`. */
 const WRITER_LOCKS_VERSION = 4
 const PAGE_ROWS = 2000
-/** Each pass may use this share of the migration's remaining time. */
+/** The fraction of the migration's remaining time that each `backfillIdempotencyLocks` call can use. */
 const SHARE_OF_TIME = 0.25
-/** The lock row comes first, as in the triggers. */
+/** Generates the two `writer_locks` rows for a key, in the same order as the triggers: the lock row, then the guard row. */
 const lockAndGuard = '(SELECT TRUE AS is_lock UNION ALL SELECT FALSE) pair'
 
 /**

@@ -31,7 +31,7 @@ export const tables: MigrationEngine['tables'] = (schema) => ({
   repeatable: true,
 })
 
-/** The columns of information_schema have different collations, which a UNION cannot mix. */
+/** Converts both values to utf8mb4 because information_schema columns have different collations, which a UNION can't mix. */
 const select = (object: string, detail = "''"): string =>
   `SELECT CONVERT(${object} USING utf8mb4) AS object, CONVERT(${detail} USING utf8mb4) AS detail`
 
@@ -40,7 +40,7 @@ const columnDetail = `CONCAT(
     IF(c.is_nullable = 'NO', ' NOT NULL', ''),
     IF(c.column_default IS NOT NULL OR c.extra <> '', ' DEFAULT', ''))`
 
-/** mysqldump first creates each view as a placeholder, which an interrupted restore leaves behind. */
+/** Detects the placeholder views that an interrupted mysqldump restore leaves behind so that we treat them as missing. */
 const isPlaceholder = "v.view_definition LIKE 'select 1 AS %'"
 /** The `trigger_upgrade` view is left in this state if a migration is interrupted while replacing or restoring the trigger. */
 const isUnfinished = "LOWER(v.view_definition) LIKE 'select true as %'"
@@ -93,10 +93,10 @@ export const readCatalogue: MigrationEngine['readCatalogue'] = async (executor, 
   return new Map(rows.map((row) => [text(row, 'object'), text(row, 'detail')]))
 }
 
-/** The function is missing, the user may not run it, or its definer is gone. */
+/** MySQL errors for a function that doesn't exist, that the user can't execute, or whose definer was dropped. */
 const unavailable: readonly unknown[] = [1305, 1370, 1449]
 
-/** Calls to a missing function are retried until the deadline, so keep it short. */
+/** The timeout for calling `list_routines`. It's short because calls to a missing function are retried until the deadline. */
 const LIST_TIMEOUT_MS = 10_000
 
 /** Uses a routine because information_schema hides triggers and role-granted routines from operators. */

@@ -19,7 +19,7 @@ const allRoles = (schema: string): string =>
   sharedRoleNames.flatMap((role) => [`'${role}'`, `'${ownRole(role, roleScope(schema))}'`]).join(', ')
 
 export const readPermissions: MigrationEngine['readPermissions'] = async ({ database, schema, deadline }) => {
-  // These are CHAR columns, which come with trailing spaces under PAD_CHAR_TO_FULL_LENGTH.
+  // Trim the names because CHAR columns have trailing spaces in the PAD_CHAR_TO_FULL_LENGTH SQL mode.
   const from = (table: string, privileges: string, object: string, column = 'NULL'): string =>
     `SELECT RTRIM(CONVERT(p.user USING utf8mb4)) AS grantee, UPPER(CONVERT(${privileges} USING utf8mb4)) AS held,
       RTRIM(CONVERT(${object} USING utf8mb4)) AS object, RTRIM(CONVERT(${column} USING utf8mb4)) AS column_name
@@ -124,7 +124,8 @@ export const readMemberships: MigrationEngine['readMemberships'] = async ({ data
 }
 
 /**
- * information_schema only lists tables that the user has privileges on, and only operators and the master user can see `audit`.
+ * `may_operate` checks whether `audit` is visible. information_schema only lists tables that the user has privileges on, and only
+ * operators and the master user have privileges on `audit`.
  */
 export const login: MigrationEngine['login'] = (schema) => ({
   sql: `SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS name,

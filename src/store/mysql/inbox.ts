@@ -32,7 +32,7 @@ function selectOwn(record: InboxRecord, columns: string): SqlStatement {
   return { sql: `${sql} AND call_id = :call_id`, parameters: { ...parameters, call_id: record.callId }, repeatable: true }
 }
 
-/** `FOR SHARE` waits for a commit that is in progress. */
+/** Selects the record that this call inserted. `FOR SHARE` makes the query wait for a commit that's still in progress. */
 function ownRecordStatement(record: InboxRecord): SqlStatement {
   const statement = selectOwn(record, '1 AS handled')
   return { ...statement, sql: `${statement.sql} FOR SHARE` }
@@ -65,9 +65,9 @@ async function awaitRecord(run: Run, record: InboxRecord, maxWaitMs = 0): Promis
 }
 
 /**
- * A connection pooler can reassign the session, and identifying its transaction requires the PROCESS privilege. We therefore only
- * kill it if its current statement started before we asked it to stop. The KILL expires in case Lambda freezes us before it's
- * sent.
+ * Kills a session only if its current statement started before we asked it to stop. A connection pooler may have reassigned the
+ * session, and identifying its transaction would require the PROCESS privilege. The KILL statement includes an expiry time in
+ * case Lambda freezes this function before sending it.
  */
 async function endOtherSession(run: Run, { id, askedAtMs }: BusySession): Promise<void> {
   const sql = `

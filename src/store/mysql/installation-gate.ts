@@ -11,7 +11,8 @@ import { quotedSchema } from './sql-name.js'
 const COLUMN = 'being_installed'
 
 /**
- * Releases before this one can't install their routines on a newer schema, so they must reject new outboxes. Never raise this.
+ * The oldest release that can use a newly installed outbox. Earlier releases can't install their routines on a newer schema.
+ * Never raise this version.
  */
 const MIN_RELAY_VERSION = '0.6.0'
 
@@ -40,7 +41,8 @@ export const mayOpenGate = (schema: string): string => `EXISTS (
 /** Returns the statements that make `events` accept rows. They rebuild the table, which is empty. */
 export function openGate(schema: string): readonly string[] {
   return [
-    // Only a new installation is at version 1 here. This also runs when an existing outbox's `events` table is recreated.
+    // Match schema version 1 so that only new installations are updated. These statements also run when an existing outbox's
+    // `events` table is recreated.
     `UPDATE ${quotedSchema(schema)}.meta
       SET refuses_other_databases = TRUE, min_relay_version = '${MIN_RELAY_VERSION}'
       WHERE one = TRUE AND schema_version = 1`,

@@ -20,7 +20,10 @@ import { checkUser, makeUsers } from './users.js'
 const COLLATION = 'utf8mb4_0900_bin'
 const LOCK_WAIT_TIMEOUT = 1205
 const MAX_INDEX_ATTEMPTS = 5
-/** The locking transaction is idle while the files run, and the Data API rolls it back after three idle minutes. */
+/**
+ * Maximum number of files to apply under one lock. The transaction that holds the lock is idle while the files run, and the Data
+ * API rolls it back after three idle minutes.
+ */
 const FILES_PER_LOCK = 50
 
 /**
@@ -56,7 +59,7 @@ export const migration: MigrationEngine = {
   script,
 
   bootstrap(schema, catalogue) {
-    // Tables and routine variables inherit the schema's collation, and we may not have created the schema.
+    // Set the schema's collation even if someone else created the schema, since tables and routine variables inherit it.
     const setCollation = `ALTER DATABASE ${quotedSchema(schema)} CHARACTER SET utf8mb4 COLLATE ${COLLATION}`
     const createRecord = `CREATE TABLE IF NOT EXISTS ${quotedSchema(schema)}.migrations (
   name       VARCHAR(255) NOT NULL PRIMARY KEY,
@@ -74,7 +77,7 @@ export const migration: MigrationEngine = {
     migrationTransaction(context, name, [], async (session) => {
       const sql = 'SELECT 1 AS present FROM information_schema.schemata WHERE schema_name = :schema'
       const { rows } = await context.database.execute({ sql, parameters: { schema: context.schema }, repeatable: true }, context)
-      // Even with IF NOT EXISTS, this statement asks for an exclusive lock on the schema.
+      // Skip CREATE DATABASE if the schema exists. Even with IF NOT EXISTS, it requests an exclusive lock on the schema.
       const createSchema = rows.length > 0 ? [] : [`CREATE DATABASE IF NOT EXISTS ${quotedSchema(context.schema)}`]
       await define(context, session, name, [...createSchema, ...(await plan(context.database))])
     }),
@@ -134,7 +137,7 @@ function applyTogether(context: MigrationContext, files: readonly SchemaFile[], 
   })
 }
 
-/** A transaction is the Data API's only way to run several statements in one session. */
+/** Runs DDL in a new transaction, which is the Data API's only way to run multiple statements in one session. */
 async function defineInNewSession(context: MigrationContext, name: string, statements: readonly string[]): Promise<void> {
   const session = await context.database.begin(context)
   try {
@@ -166,7 +169,7 @@ async function define(
     }
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
-    // The retry rereads the catalog and skips existing objects.
+    // Report these errors as retryable. The next attempt rereads the catalog and skips the changes that were already made.
     if (alreadyDone.includes(error.errorNumber)) throw new SqlError('rolled-back', error.message, error)
     if (accessDenied.includes(error.errorNumber)) {
       // Remove the generic advice to run the migration first, which doesn't apply here.

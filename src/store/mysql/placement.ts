@@ -16,7 +16,7 @@ const SERVICE_DATABASE = `IF(
 
 export const placement: Placement = {
   async recordServiceDatabase(executor, schema, options) {
-    // An UPDATE would wait for a running cleanup even if it changed nothing.
+    // Read first because an UPDATE would wait for a running cleanup even if it changed nothing.
     const { recorded, current } = await readDatabases(executor, schema, options)
     if (recorded !== null || current === null) return
     const sql = `UPDATE ${quotedSchema(schema)}.meta
@@ -40,7 +40,7 @@ export const placement: Placement = {
     return [problem]
   },
 
-  // Only warn because the primary in a bidirectional replication pair looks the same.
+  // Only warn because the primary in a bidirectional replication pair also looks like a writable replica.
   async checkReplica(executor, schema, options) {
     const sql = `SELECT NOT @@read_only AND ${routine(schema, 'is_replica')}() AS is_writable_replica LIMIT 1`
     if (!boolean(single((await executor.execute({ sql, repeatable: true }, options)).rows), 'is_writable_replica')) return []
@@ -57,7 +57,7 @@ interface Databases {
   readonly refusesOthers: boolean
 }
 
-/** Uses `meta.*` because these columns don't exist in older schemas. */
+/** Selects `meta.*` because older schemas don't have the `service_database` and `refuses_other_databases` columns. */
 async function readDatabases(executor: SqlExecutor, schema: string, options: SqlCallOptions | undefined): Promise<Databases> {
   const sql = `SELECT meta.*, ${SERVICE_DATABASE} AS current_database FROM ${quotedSchema(schema)}.meta meta`
   const [found] = (await executor.execute({ sql, parameters: { schema }, repeatable: true }, options)).rows

@@ -11,7 +11,7 @@ export const UNTRUSTED_CREATORS = 'log_bin_trust_function_creators is 0 while th
 export const HOW_TO_TRUST_CREATORS =
   "set it in the cluster's parameter group, where it takes effect immediately, or use SET PERSIST on a self-managed server"
 
-/** Administrators can write to a read-only replica, which would break replication. */
+/** We check `read_only` explicitly because MySQL lets administrators write to a replica, which would break replication. */
 const READ_ONLY = 'read_only is ON, as on a replica, and must be OFF: connect to the writer'
 
 /** Returns a SQL expression for the reason why these statements cannot run, which is NULL if they can. */

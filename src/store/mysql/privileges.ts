@@ -18,7 +18,7 @@ interface Account {
   readonly name: string
   readonly hasGlobally: (privilege: string) => boolean
   readonly hasOnSchema: (privilege: string) => boolean
-  /** Also considers wildcard grants that match the schema, which may or may not apply. */
+  /** Like `hasOnSchema`, but also counts wildcard grants that match the schema, even though MySQL may not apply them. */
   readonly mayHaveOnSchema: (privilege: string) => boolean
 }
 
@@ -53,7 +53,7 @@ async function readAccount(context: PrivilegeContext): Promise<Account> {
   }
 }
 
-/** Schema names in grants are LIKE patterns. */
+/** Returns whether a grant's schema name, which is a LIKE pattern, matches the schema. */
 function matches(pattern: string, schema: string): boolean {
   const wildcards: Readonly<Record<string, string>> = { '%': '.*', _: '.' }
   const source = pattern.replaceAll(/\\?[^]/g, (part) => wildcards[part] ?? part.slice(-1).replace(/\W/, '\\$&'))
@@ -63,7 +63,7 @@ function matches(pattern: string, schema: string): boolean {
 /** Returns whether a new installation is certain to fail because of a missing privilege. */
 export async function cannotInstall(context: PrivilegeContext): Promise<boolean> {
   const { hasGlobally, mayHaveOnSchema } = await readAccount(context)
-  // Installing doesn't require INDEX, and by default MySQL grants the other two to a routine's creator.
+  // Installing doesn't require INDEX, and by default MySQL grants EXECUTE and ALTER ROUTINE to a routine's creator.
   const dispensable = ['INDEX', 'EXECUTE', 'ALTER ROUTINE']
   const needed = [...schemaPrivileges.outbox.filter((privilege) => !dispensable.includes(privilege)), 'GRANT OPTION']
   return !needed.every(mayHaveOnSchema) || !['CREATE ROLE', 'CREATE USER'].some(hasGlobally)

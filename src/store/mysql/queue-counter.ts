@@ -1,5 +1,6 @@
-// Restoring or cloning an Aurora cluster resets AUTO_INCREMENT to just above a table's highest value. The queue is usually almost
-// empty, so new events would be listed and replayed before older events with the same key.
+// Detects and repairs a reset of the queue's AUTO_INCREMENT counter. Restoring or cloning an Aurora cluster resets the counter to
+// just above the table's highest value. The queue is usually almost empty, so new events would be listed and replayed before
+// older events with the same key.
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { migrationTransaction } from '../schema/migration-transaction.js'
 import type { MigrationContext, RequiredState } from '../schema/port.js'
@@ -8,7 +9,7 @@ import { openSession, resetSession } from './script.js'
 import { quotedSchema } from './sql-name.js'
 
 const NAME = 'the AUTO_INCREMENT counter of queue'
-/** `receipts.seq` has no index, so only the newest receipts are read. */
+/** Number of recent receipts to search for the highest `seq`. The column isn't indexed, so we can't search them all. */
 const RECENT_RECEIPTS = 10_000
 /** ALTER TABLE can also lower the counter, so leave room for the events that are written while it waits for its lock. */
 const HEADROOM = 1_000_000n

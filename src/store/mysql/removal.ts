@@ -23,7 +23,7 @@ export const removal: Removal = {
     const permissions = await readPermissions(context)
     const changes = grantStatements(context.schema, { grants, routines: [] }, { permissions, sharedRoles: false })
     return [
-      // MySQL doesn't revoke privileges when a schema is dropped.
+      // Revoke the privileges explicitly because MySQL keeps them when a schema is dropped.
       ...changes.filter((sql) => sql.startsWith('REVOKE')),
       `DROP SCHEMA IF EXISTS ${quotedSchema(context.schema)}`,
       `DROP ROLE IF EXISTS ${sharedRoleNames.map((role) => `'${ownRole(role, permissions.scope)}'`).join(', ')}`,

@@ -17,7 +17,7 @@ export const requiredState: MigrationEngine['requiredState'] = async (context) =
       restore: `INSERT IGNORE INTO ${outbox}.destinations (name, configured) VALUES ('', FALSE)`,
     },
     {
-      // Without it, the trigger searches the queue for each new event, which locks a gap under SERIALIZABLE.
+      // Without this row, the trigger searches the queue for each new event, which takes a gap lock under SERIALIZABLE.
       name: 'the row of trigger_version',
       isMissing: `NOT EXISTS (SELECT 1 FROM ${outbox}.trigger_version)`,
       restore: `INSERT IGNORE INTO ${outbox}.trigger_version (version) SELECT schema_version FROM ${outbox}.meta`,

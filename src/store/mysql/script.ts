@@ -41,14 +41,14 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose, releas
     terminated('SET NAMES utf8mb4'),
     ...failWith(obstacleSql(allStatements)).map(terminated),
     terminated(openSession),
-    // Even with IF NOT EXISTS, this requests an exclusive schema lock that would block all writers.
+    // Skip CREATE DATABASE in upgrades. Even with IF NOT EXISTS, it requests an exclusive schema lock that blocks writers.
     ...(purpose === 'install' ? [terminated(`CREATE DATABASE IF NOT EXISTS ${quotedSchema(schema)}`)] : []),
     ...steps.flatMap(({ name, statements, record }, index) => {
       // Backfill twice. The first run covers most keys before writers start locking them, and the second covers keys written
       // since.
       const backfill = purpose === 'upgrade' && statements.some(createsPrepareEvent) ? backfillScript : []
       const all = [
-        // Open the gate in the last step, which applies the grants and schema version. All triggers exist by then.
+        // Enable inserts on `events` in the last step, which applies the grants and schema version. All triggers exist by then.
         ...(index === steps.length - 1 ? gate : []),
         ...backfill,
         ...statements.flatMap((statement) => [

@@ -15,7 +15,7 @@ interface Requirement {
   readonly setting: string
   /** This SQL condition is true if the session does not meet the requirement. */
   readonly violatedIf: string
-  /** Completes the message if the value is a problem only in some circumstances. */
+  /** Text to add after the value in the message, if the value is only a problem in some circumstances. */
   readonly circumstance?: string
   /** What can go wrong. Only set for recommendations. */
   readonly risk?: string
@@ -30,30 +30,31 @@ const sessionRequirements: readonly Requirement[] = [
     violatedIf: `@@transaction_isolation IN ('READ-UNCOMMITTED', 'SERIALIZABLE')`,
     allowed: 'READ-COMMITTED or REPEATABLE-READ',
   },
-  // With another format, reads in a routine take locks, so relays and services would deadlock.
+  // Unless binlog_format is ROW, reads in a routine take locks, so relays and services would deadlock.
   {
     setting: 'binlog_format',
     violatedIf: `@@log_bin AND @@binlog_format <> 'ROW'`,
     circumstance: ' while the binary log is on',
     allowed: 'ROW',
   },
-  // Claims would never commit. Disabling autocommit only for the session is fine because those clients commit explicitly.
+  // With autocommit disabled globally, claims would never commit. Disabling it only for a session is fine because clients that do
+  // so commit explicitly.
   { setting: 'autocommit', violatedIf: '@@autocommit = 0 AND @@GLOBAL.autocommit = 0', allowed: '1' },
-  // A commit would leave a transaction open in a pooled connection, or close the connection.
+  // With CHAIN, a commit leaves a new transaction open on a pooled connection. With RELEASE, it closes the connection.
   { setting: 'completion_type', violatedIf: `@@completion_type <> 'NO_CHAIN'`, allowed: 'NO_CHAIN' },
   // Safe update mode rejects statements used by cleanup and deployments.
   { setting: 'sql_safe_updates', violatedIf: '@@sql_safe_updates', allowed: '0' },
-  // A lower limit would silently truncate claims, which return up to 1,000 rows.
+  // A claim returns up to 1,000 rows, so a limit below 1,000 would silently truncate it.
   { setting: 'sql_select_limit', violatedIf: '@@sql_select_limit < 1000', allowed: UNLIMITED },
   {
-    // Characters of a payload would be replaced by question marks. NULL and binary mean that nothing is converted.
+    // Other character sets replace unsupported payload characters with question marks. NULL and binary disable conversion.
     setting: 'character_set_results',
     violatedIf: `@@character_set_results NOT IN ('utf8mb4', 'binary')`,
     allowed: 'utf8mb4',
   },
 ]
 
-/** Events are delivered correctly without these, so only `outbox doctor` checks them. */
+/** Recommended settings. Events are delivered correctly without them, so only `outbox doctor` checks them. */
 const recommendations: readonly Requirement[] = [
   {
     setting: 'sql_select_limit',

@@ -28,7 +28,10 @@ export const makeUsers: Engine['migration']['makeUsers'] = async (context, users
   }
 }
 
-/** The Data API connects to the service's database, which requires some privilege on it. SHOW VIEW is harmless without SELECT. */
+/**
+ * Lets a user connect to the service's database through the Data API, which requires at least one privilege on that database. We
+ * grant SHOW VIEW because it's harmless without SELECT.
+ */
 export async function admitToDatabase(context: MigrationContext, name: string): Promise<void> {
   const sql = `SELECT REPLACE(DATABASE(), '\`', '\`\`') AS name`
   const { rows } = await context.database.execute({ sql, repeatable: true }, { deadline: context.deadline })
@@ -46,12 +49,12 @@ export async function createAccount(context: MigrationContext, name: string, opt
     await run(context, `CREATE USER IF NOT EXISTS ${name} ${options}`, 'CREATE USER')
   } catch (error) {
     if (!(error instanceof SqlError) || error.errorNumber !== ER_CANNOT_USER_REFERENCED_AS_DEFINER) throw error
-    // MySQL raises this error for a view or routine definer even if the account exists. Use a no-op ALTER to check that it does.
+    // MySQL raises this error for a view or routine definer even if the account exists. A no-op ALTER tells us whether it exists.
     await run(context, `ALTER USER ${name}`, 'CREATE USER').catch(() => Promise.reject(error))
   }
 }
 
-/** Creates the user if it is missing. `name` is quoted. */
+/** Sets a user's password, creating the user if necessary. `name` must already be quoted. */
 export async function setPassword(context: MigrationContext, name: string, user: DatabaseUser | ServiceLogin): Promise<void> {
   const login = identifiedBy(user)
   try {
@@ -94,7 +97,7 @@ export async function run({ database, deadline }: MigrationContext, sql: string,
   }
 }
 
-/** MySQL's own limit. */
+/** The maximum length of a MySQL user name. */
 const MAX_NAME_CHARACTERS = 32
 
 async function quotedName({ database, deadline }: MigrationContext, { name, role }: DatabaseUser): Promise<string> {

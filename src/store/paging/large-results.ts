@@ -4,7 +4,7 @@ import type { SqlCallOptions, SqlExecutor, SqlRow, SqlStatement } from '../../co
 import { textOrNull } from '../shared/row.js'
 
 const FIRST_PAGE_ROWS = 1000
-/** At up to 4 bytes per character, this fits the row size limit. */
+/** The chunk size for `readLongText`. At up to 4 bytes per character, a chunk fits the Data API's row size limit. */
 const CHARACTERS_PER_CALL = 12_000
 
 /**

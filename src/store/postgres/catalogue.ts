@@ -14,9 +14,9 @@ export const describe: MigrationEngine['describe'] = (file) =>
     if ((statement.columns !== undefined && kind === 'table') || kind === 'view') {
       return name.startsWith('inbox') ? [statement] : [statement, { kind, name, sql: `REVOKE ALL ON ${name} FROM PUBLIC` }]
     }
-    // Tools that temporarily disable triggers re-enable them without ALWAYS.
+    // Also check the trigger's mode because tools that temporarily disable triggers re-enable them without ALWAYS.
     if (statement.enablesAlwaysOn !== undefined) return [{ ...statement, fingerprint: `always or never ${name}` }]
-    // A function file may replace a function that a migration created.
+    // Don't fingerprint functions from numbered migrations because a function file may have replaced their bodies.
     if (kind !== 'routine' || file.version !== null) return [statement]
     const body = sql.slice(sql.indexOf('$$') + 2, sql.lastIndexOf('$$'))
     return [{ ...statement, fingerprint: `body ${name} ${createHash('sha256').update(body).digest('hex')}` }]
@@ -32,7 +32,7 @@ export const tables: MigrationEngine['tables'] = (schema) => ({
   repeatable: true,
 })
 
-/** An index on a table of this size is built in a fraction of a second. */
+/** Indexes on tables below this size build in a fraction of a second, so they don't need CONCURRENTLY. */
 const SMALL_TABLE_BYTES = 16 * 2 ** 20
 
 const catalogueSql = `

@@ -26,7 +26,10 @@ const CAN_MARK_CALL = `EXISTS (
     AND has_function_privilege(p.oid, 'EXECUTE')
 )`
 
-/** Includes the transaction ID because a pooler can reassign the session. Null until the transaction's first write. */
+/**
+ * Builds a session ID from the process and transaction IDs, since a pooler can reassign the process to another client. The result
+ * is null until the transaction's first write.
+ */
 const sessionId = (pid: string, xid: string): string => `CAST(${pid} AS text) || '/' || CAST(${xid} AS text)`
 
 export const inboxStore: InboxStore = {
@@ -108,8 +111,9 @@ function briefInsertSql(record: InboxRecord, answer: string, maxWaitMs: number):
 }
 
 /**
- * The rollback clears any earlier failure and discards savepoints, which a handler could use to recover from our error. Prisma
- * can interleave a handler's statements with these and skips the rest after an error, so the failing statement also comes first.
+ * Returns statements that leave the session terminated or in a failed transaction. The rollback clears any earlier failure and
+ * discards savepoints, which a handler could use to recover from our error. Prisma can interleave a handler's statements with
+ * these and skips the rest after an error, so the failing statement also comes first.
  */
 function endStatements(how: SessionEnd): readonly string[] {
   const end =
@@ -169,7 +173,7 @@ async function prune(run: Run, scope: InboxScope, batch: PruneBatch): Promise<nu
   const { olderThanDays, limit, skipsLocked, lookBackSeconds } = batch
   const cutoff = `now() - interval '${olderThanDays} days'`
   const parameters = scopeColumns(scope)
-  // An array of row addresses is fetched directly, whereas a join might scan the table.
+  // Delete by an array of ctids so that PostgreSQL fetches the rows directly. A join might scan the table.
   const sql = `
     WITH deleted AS (
       DELETE FROM ${tableOf(scope)}

@@ -11,12 +11,12 @@ export const indexStatements: MigrationEngine['indexStatements'] = (schema, { ta
 
 /** If a build exceeds the Data API's 45-second timeout, it continues in the database and we poll until it finishes. */
 export const buildIndex: MigrationEngine['buildIndex'] = async (context, statements) => {
-  // A second concurrent build would deadlock with the first.
+  // Wait for any running index build first because two concurrent builds would deadlock.
   await waitForBuilds(context)
   for (const sql of statements) await runConcurrently(context, sql)
 }
 
-/** Time reserved for the rest of the migration. */
+/** Stop waiting for an index build this long before the deadline to leave time for the rest of the migration. */
 const RESERVE_MS = 30_000
 /** Lock timeout, deadlock and cancellation. The statement is no longer running, so the DROP or CREATE is safe to retry. */
 const INTERRUPTED = ['55P03', '40P01', '57014']
@@ -52,7 +52,8 @@ const RECENT_RECEIPTS = 10_000
 
 export const requiredState: MigrationEngine['requiredState'] = async ({ schema }, readHighestSeq) => {
   const outbox = quotedSchema(schema)
-  // Logical replication copies rows but not sequences, so new events would be delivered before older events with the same key.
+  // Advance any sequence that's behind its table. Logical replication copies rows but not sequences, so new events could
+  // otherwise be delivered before older events with the same key.
   const sequence = (name: string, highestUsed: string): RequiredState => {
     const isBehind = `(SELECT last_value + CAST(is_called AS integer) FROM ${outbox}.${name}) <= used.highest`
     const used = `(SELECT ${highestUsed} AS highest OFFSET 0) used`

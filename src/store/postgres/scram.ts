@@ -1,6 +1,6 @@
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto'
 
-/** This is PostgreSQL's default. The passwords are random, so more rounds would not make them safer. */
+/** PostgreSQL's default SCRAM iteration count. The passwords are random, so more iterations wouldn't make them safer. */
 const ROUNDS = 4096
 const SALT_BYTES = 16
 

@@ -55,7 +55,7 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
   return `${[...migrations, ...(functions.length === 0 ? [] : transaction(functions.flatMap(render)))].join('\n')}\n`
 }
 
-/** A script cannot tell whether an earlier run left the index invalid, so it always builds a new one. Neither step blocks writers. */
+/** Drops and rebuilds an index without blocking writers, since a script can't tell whether an earlier run left it invalid. */
 function buildConcurrently(schema: string, index: IndexDefinition): readonly string[] {
   const timeouts = ['statement_timeout', 'lock_timeout']
   return [
@@ -65,7 +65,7 @@ function buildConcurrently(schema: string, index: IndexDefinition): readonly str
   ].map((sql) => `${sql};`)
 }
 
-/** Knex replaces each question mark with a placeholder, even within a string. */
+/** Rewrites a statement to avoid question marks, which Knex replaces with placeholders even inside strings. */
 function withoutQuestionMarks(sql: string): string {
   if (!sql.includes('?')) return sql
   const marked = sql.replaceAll('?', '<question mark>')

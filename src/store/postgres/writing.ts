@@ -63,7 +63,7 @@ const asJson = (parameter: string): string => `CAST(CAST(${parameter} AS text) A
  */
 export function insertEventsStatement(events: readonly NewEventRow[], schema: string): SqlStatement {
   return {
-    // Within an ordering key, the position in the list is the order of delivery.
+    // Insert in list order because that determines the delivery order for events with the same ordering key.
     sql: `INSERT INTO ${quotedSchema(schema)}.events (${EVENT_COLUMNS})
       SELECT e.id, e.event_type, COALESCE(e.event_version, 1), e.aggregate_type, e.aggregate_id, e.ordering_key,
         e.destination, e.headers, e.payload, e.idempotency_key, e.available_at
@@ -130,7 +130,8 @@ const transactionStatement: SqlStatement = { sql: `SELECT ${currentTransaction}`
  */
 export function commitProof({ eventId, postgres }: TransactionTrace, schema: string): CommitProof {
   const statement = {
-    // If the xid is committed but the event isn't visible, it either committed during this statement or isn't our transaction.
+    // If the xid is committed but the event isn't visible, report `in progress`. Either the transaction committed during this
+    // statement, or the xid belongs to a different transaction.
     sql: `SELECT CASE
         WHEN EXISTS (SELECT 1 FROM ${quotedSchema(schema)}.events WHERE id = CAST(:id AS uuid)) THEN 'committed'
         WHEN :server <> ${server} THEN CASE WHEN CAST(:id AS uuid) IS NOT NULL THEN 'absent' END

@@ -52,7 +52,7 @@ function refuseLongPatterns(routes: readonly { readonly eventType: string }[]): 
   }
 }
 
-/** Stores the routes and wakes the unrouted events, in batches if there are many. */
+/** Stores the routes and wakes the unrouted events so that relays try routing them again. Uses batches if there are many. */
 async function storeAndWake(
   executor: SqlExecutor | SqlDatabase,
   schema: string,

@@ -8,7 +8,7 @@ import { engineOf } from '../engine.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { integer, text } from '../shared/row.js'
 
-/** Later releases read this from the audit log, so it must not change. */
+/** The audit log action for reusing a former destination name. Later releases read it, so it must not change. */
 const REUSE_NAME = 'reuse-name'
 
 /** `renames` maps all former names to their current ones. */

@@ -14,7 +14,10 @@ import { isProcedureCall, overwritesSettingDigests, recordSettingDigests } from 
 export interface MigrationInvocation {
   /** If Lambda delivers a request twice, both invocations have the same ID and don't fence each other. */
   readonly id: string
-  /** Uses the function's clock because its first call can reach the database after all calls from a later invocation. */
+  /**
+   * When the invocation started, according to the Lambda function's clock. We can't use the database clock because an
+   * invocation's first call can arrive after all calls from a later invocation.
+   */
   readonly startedAtMs: number
 }
 

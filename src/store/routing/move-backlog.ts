@@ -15,10 +15,10 @@ export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick
 
 /** Each batch's IDs are stored in its audit entry, which must fit the Data API's 64 KB row limit. */
 const BATCH_EVENTS = 500
-/** MySQL only refreshes its transaction list if it hasn't been read for 100 ms. */
+/** The polling interval. It must exceed 100 ms because MySQL doesn't refresh its transaction list if it's read more often. */
 const POLL_MS = 200
 const MAX_TRANSACTION_WAIT_MS = 30_000
-/** Time reserved for the rest of the migration. */
+/** Stop moving events this long before the deadline to leave time for the rest of the migration. */
 const RESERVE_MS = 10_000
 
 /**

@@ -71,7 +71,7 @@ export function columnSql(column: ColumnDefinition): string {
 /** Adds `IF NOT EXISTS` to a statement that creates a table, column, index or sequence. */
 export function unlessExists({ kind, sql }: SchemaStatement): string {
   const keyword = kind === 'column' ? 'ADD COLUMN' : kind.toUpperCase()
-  // Statements that seed a table also have the `table` kind.
+  // Check the SQL as well as the kind because statements that seed a table also have the `table` kind.
   const isDefinition = sql.startsWith('CREATE ') || kind === 'column'
   return isDefinition && !sql.includes('IF NOT EXISTS') ? sql.replace(keyword, `${keyword} IF NOT EXISTS`) : sql
 }

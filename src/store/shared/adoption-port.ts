@@ -87,7 +87,10 @@ export interface TableConstraint {
   readonly parts: readonly string[]
   /** Whether rows with a null in any key part are exempt from the constraint. */
   readonly skipsNulls: boolean
-  /** A per-row SQL condition. The row satisfies the constraint unless it's false. Only partial or invalid indexes have one. */
+  /**
+   * A SQL condition that's false for rows that may violate the constraint. Null for unique keys and exclusion constraints, unless
+   * their index is partial or invalid.
+   */
   readonly condition: string | null
   /** PostgreSQL only. For an index defined directly on a partition, the OIDs of the partition and its ancestors. */
   readonly lineage?: readonly string[] | undefined
@@ -99,7 +102,7 @@ export interface TableRules {
   readonly generated: ReadonlyMap<string, string>
 }
 
-/** The trigger stores a row without the mark if `sql` is false for the marked row. */
+/** A check that runs before --mark is applied. If `sql` is false for the marked row, the trigger stores the row unmarked. */
 export interface MarkGuard extends Pick<MappedValue, 'sql' | 'columns'> {
   /** If this list isn't empty, the guard only applies when the mark changes at least one of these expressions. */
   readonly entry: readonly string[]
@@ -134,7 +137,7 @@ export interface Adoption {
   readonly markConstraints: readonly MarkConstraint[]
   /** The generated columns that the trigger computes to check the mark. */
   readonly generated: readonly MarkAssignment[]
-  /** Set to the reason if the mark is unsafe regardless of constraints. */
+  /** Why the --mark assignments are unsafe regardless of constraints, if they are. */
   readonly markFlaw?: string | undefined
   readonly pending: PendingRows | undefined
 }
@@ -143,7 +146,7 @@ export interface Adoption {
 export interface InstalledTrigger {
   readonly name: string
   readonly table: TableName
-  /** False if it is disabled, or cannot run. */
+  /** False if the trigger is disabled or can't run. */
   readonly isEnabled: boolean
   /** MySQL only. The trigger's definer, if that account is known to have been dropped. */
   readonly missingDefiner?: string | undefined
@@ -152,7 +155,7 @@ export interface InstalledTrigger {
 /** A service's own BEFORE INSERT trigger that fires after the one for --where. */
 export interface LaterTrigger {
   readonly name: string
-  /** Its code, and on PostgreSQL its arguments. */
+  /** The trigger's source code. On PostgreSQL, this includes its arguments. */
   readonly source: string
   /** Instructions for making the trigger fire first. */
   readonly fix: string
@@ -168,7 +171,7 @@ export type RunSql = (sql: string) => Promise<readonly SqlRow[]>
 
 export interface AdoptionEngine {
   readonly name: EngineName
-  /** Completes the sentence "adopt needs". */
+  /** Describes the privileges that `outbox adopt` requires, for use in permission errors. */
   readonly requiredPrivileges: string
   readonly quoteName: (name: string) => string
   readonly quoteText: (text: string) => string
@@ -198,7 +201,7 @@ export interface AdoptionEngine {
 
   /** If `schema` is omitted, uses the connection's search path or default database. */
   readonly readTable: (executor: SqlExecutor, schema: string | undefined, name: string) => Promise<SourceTable | undefined>
-  /** Throws the database's error if the expression is invalid. */
+  /** Determines an expression's `ValueKind`. Throws the database error if the expression is invalid. */
   readonly readKind: (run: RunSql, schema: string, table: TableName, sql: string) => Promise<ValueKind>
   readonly readRules: (run: RunSql, table: TableName) => Promise<TableRules>
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
@@ -224,7 +227,7 @@ export interface AdoptionEngine {
   readonly fromLocalTime: (sql: string, zone: string) => string
   readonly fromBinaryUuid: (sql: string) => string
   readonly toBytes: (sql: string) => string
-  /** Converts a value so that it compares as it would in the column. */
+  /** Casts a value to a column's type or collation so that comparisons behave as they do for stored values. */
   readonly asColumn: (column: SourceColumn, sql: string) => string
   /** Returns the columns that the mapping reads, as JSON text. */
   readonly sourceRow: (adoption: Adoption) => string

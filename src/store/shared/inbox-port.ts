@@ -42,7 +42,7 @@ export type SessionEnd = 'terminate' | 'abort'
 export interface BusySession {
   readonly id: string
   readonly how: SessionEnd
-  /** When those statements were sent, by `Date.now()`. */
+  /** When the `endStatements` were sent, according to `Date.now()`. */
   readonly askedAtMs: number
 }
 

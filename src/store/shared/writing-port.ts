@@ -34,7 +34,7 @@ export interface TransactionTrace {
   /** Only PostgreSQL supports querying a transaction's status directly. */
   readonly postgres?: {
     readonly xid: string
-    /** The server's start time. A transaction id can be reused after a crash. */
+    /** The server's start time. We use it to detect a restart because transaction IDs can be reused after a crash. */
     readonly server: string
   }
 }
@@ -48,7 +48,10 @@ export interface Driver<Tx> {
   engineOf(tx: Tx): Promise<EngineName>
   /** Runs a statement. The library's errors are thrown unchanged. */
   run(tx: Tx, statement: SqlStatement): Promise<readonly SqlRow[]>
-  /** Only implemented for directly connected libraries. Unlike Data API clients, they never resend a statement. */
+  /**
+   * Builds a faster single-row INSERT that isn't safe to retry. Only implemented for directly connected libraries, which never
+   * resend a statement, unlike Data API clients.
+   */
   plainInsert?(event: NewEventRow, quotedSchema: string): SqlStatement | undefined
   /** Reports what the transaction wrote. For drivers that can verify a commit after a lost response. */
   onWritten?(tx: Tx, trace: TransactionTrace, schema: string): void
@@ -66,7 +69,8 @@ export interface Driver<Tx> {
 export interface Writing {
   quotedSchema(schema: string): string
   /**
-   * On engines that keep accepting statements after a rollback, throws without writing unless the `condition` query finds a row.
+   * Inserts events. On engines that keep accepting statements after a rollback, throws without writing if a `condition` query is
+   * provided and finds no row.
    */
   insertEvents(run: Run, events: readonly NewEventRow[], schema: string, condition?: SqlStatement): Promise<WrittenEvents>
   /** Returns a clearer error if the database rejected an event that passed the writer's validation. */

@@ -27,8 +27,8 @@ export async function chooseOutbox(
       if (progress?.newSchema === context.schema) return outbox
     }
     if (outbox.state !== 'untouched') continue
-    // Reading another user's table can execute their functions. It can only result in an error, which only new installations
-    // need.
+    // Avoid reading another user's table, which could execute that user's functions. We can't take that outbox over, so we only
+    // read it to report a conflict for a new installation or an explicit takeover.
     if (!outbox.isOwned && request.takeOverFrom === undefined && (await isServed(context))) continue
     // If this user can't read the outbox, assume that it's unrelated.
     const installation = await readInstallation(context, outbox.schema, 'outbox_meta')
@@ -45,8 +45,8 @@ export async function chooseOutbox(
   if (!isInPlace && ofInstallation.length === 1) return ofInstallation[0]
   if (named === undefined || named.installation === null) return named
   if (!isInPlace && recorded !== undefined) return undefined
-  // The construct's default installation name changed after format 1. Deploying would replace the old relay with one that serves
-  // an empty outbox.
+  // The construct's default installation name changed after format 1, so this is probably an upgrade. Fail now because deploying
+  // would replace the old relay with one that serves an empty outbox.
   throw new SchemaError(
     `the format 1 outbox in schema "${named.schema}" is served by installation "${named.installation}", not by "${own}". ` +
       `To upgrade it, set installation to "${named.installation}" (it no longer defaults to the stack name). ` +

@@ -11,7 +11,7 @@ export interface Format1Table {
   readonly state: 'untouched' | 'unfinished' | 'finished'
   /** The schema that the outbox's events were moved to, or null if they haven't been moved. */
   readonly movedTo: string | null
-  /** Whether the current user may alter it. */
+  /** Whether the current user is allowed to alter the table. */
   readonly isOwned: boolean
 }
 

@@ -1,12 +1,12 @@
 import type { MigrationContext } from '../../schema/port.js'
 import { executeFile, runBlock, type Takeover } from './sql-files.js'
 
-/** The schema that provides the format 1 names in a local database. */
+/** The schema that provides the format 1 table and view names, such as `outbox_status`, in a local database. */
 export const LOCAL_NAMES_SCHEMA = 'outbox_format1'
 
 /**
- * Adds that schema to the database's search path for new sessions. It comes last so that a service can still create and use its
- * own `outbox` table.
+ * Adds `LOCAL_NAMES_SCHEMA` to the database's search path for new sessions. The schema comes last so that a service can still
+ * create and use its own `outbox` table.
  */
 export const extendSearchPathSql = `DO $$
   BEGIN

@@ -14,7 +14,10 @@ const { migration } = engines.postgres
 
 const LEASE_POLL_MS = 200
 
-/** Only stop the old relays if this fraction of the time remains. Otherwise, a timeout could leave no relay running. */
+/**
+ * The fraction of the takeover's time that must remain before we stop the old relays. Timing out after that point would leave no
+ * relay running.
+ */
 const SHARE_OF_TIME_FOR_SWITCH = 1 / 3
 
 const targetOf = (context: MigrationContext): MigrationTarget =>
@@ -92,8 +95,8 @@ export async function moveOutbox(takeover: Takeover): Promise<void> {
       { name: 'copy-audit', files: ['copy-audit'] },
       { name: 'copy-events', files: ['copy-events'] },
       { name: 'copy-receipts', files: ['copy-receipts'] },
-      // Test the locks now so that a long-running transaction that would block the switch stops us while the old relays still
-      // run.
+      // Try locking out writers before stopping the old relays. If a long-running transaction would block the switch, the
+      // takeover then fails while events are still being delivered.
       { name: 'stop-relays', files: ['lock-writers', 'stop-relays'], before: requireTime },
       { name: 'await-leases', files: ['await-leases'], before: () => clock.sleep(LEASE_POLL_MS) },
       {

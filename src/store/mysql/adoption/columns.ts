@@ -15,7 +15,7 @@ export function encodeKey({ name, kind, type }: SourceColumn): string {
   return `CAST(${type.startsWith('float') ? `CAST(${quoteName(name)} AS DOUBLE)` : quoteName(name)} AS CHAR)`
 }
 
-/** The value must have the column's type and collation, or MySQL would not use the index. */
+/** Converts an encoded key back to its column's type and collation. Otherwise, MySQL wouldn't use the index. */
 export function decodeKey(column: SourceColumn, text: string): string {
   const { kind, type } = column
   if (type.startsWith('bit')) return `CAST(CONV(${text}, 16, 10) AS UNSIGNED)`

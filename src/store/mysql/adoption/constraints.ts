@@ -3,7 +3,7 @@ import type { AdoptionEngine, TableConstraint, TableName } from '../../shared/ad
 import { single, text } from '../../shared/row.js'
 import { quotedTable, quoteName } from './values.js'
 
-/** With `sql_quote_show_create = 0`, names are only quoted when necessary. */
+/** Matches a quoted or unquoted identifier. With `sql_quote_show_create = 0`, MySQL only quotes names when necessary. */
 const NAME = '(?:`(?:[^`]|``)+`|[\\w$\\u0080-\\uffff]+)'
 const NAMES = `${NAME}(?:, ${NAME})*`
 /** Deliberately doesn't match unenforced checks, which have a trailing comment. */

@@ -12,7 +12,7 @@ const tableSql = `SELECT CONVERT(t.table_schema USING utf8mb4) AS schema_name, C
   FROM information_schema.tables t
   WHERE t.table_schema = IF(:schema = '', DATABASE(), :schema) AND t.table_name = :name`
 
-/** MySQL shows a unique key without nulls as PRI if the table has no primary key. */
+/** If the table has no primary key, `is_key` falls back to a NOT NULL unique key, which MySQL then reports as PRI. */
 const columnsSql = `SELECT CONVERT(c.column_name USING utf8mb4) AS name, CONVERT(c.column_type USING utf8mb4) AS type,
     c.is_nullable = 'YES' AS is_nullable, c.extra LIKE '%auto_increment%' AS is_serial, c.column_key = 'PRI' AS is_key,
     CONVERT(c.collation_name USING utf8mb4) AS collation, CONVERT(c.column_default USING utf8mb4) AS default_sql,
@@ -31,7 +31,7 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
   if (row === undefined) return undefined
   const table = { schema: text(row, 'schema_name'), name: text(row, 'name') }
   const { rows } = await executor.execute({ sql: columnsSql, parameters: table, repeatable: true })
-  // Some privileges, such as SHOW VIEW, reveal a table's name but not its columns.
+  // Treat the table as missing if we can't see its columns. Some privileges, such as SHOW VIEW, only reveal its name.
   if (rows.length === 0) return undefined
   const partitions = await executor.execute({ sql: partitionKeysSql, parameters: table, repeatable: true })
   const partitionKeys = partitions.rows.map((partition) => textOrNull(partition, 'expression')).join()
@@ -71,7 +71,7 @@ function obstacleOf(engine: string | null): string | null {
 export const readKind: AdoptionEngine['readKind'] = async (run, schema, table, sql) => {
   const probe = `${quotedSchema(schema)}.adoption_probe`
   await run(`DROP TEMPORARY TABLE IF EXISTS ${probe}`)
-  // Some servers require a primary key.
+  // Add a dummy primary key for servers that enable sql_require_primary_key.
   await run(`CREATE TEMPORARY TABLE ${probe} (\`outbox key\` SERIAL PRIMARY KEY)
     SELECT (${sql}) AS value FROM ${quotedTable(table)} WHERE (${sql}) IS NULL LIMIT 0`)
   const type = text(single(await run(`SHOW COLUMNS FROM ${probe} LIKE 'value'`)), 'Type')

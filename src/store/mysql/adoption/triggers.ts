@@ -103,7 +103,10 @@ function whereBody(adoption: Adoption, where: MappedValue, revision: string): st
 END`
 }
 
-/** A row that can't be marked must be stored unchanged. A failed assignment would modify it, so compute into variables first. */
+/**
+ * Builds the trigger code for --mark. A row that can't be marked must be stored unchanged, so the code computes and checks all
+ * values in variables before assigning any of them to the row.
+ */
 function markBody({ schema, table, mark, generated, markConstraints }: Adoption, revision: string): string {
   const computed = [...mark, ...generated]
   const declarations = computed.map(({ target: { type, collation } }, index) => {

@@ -19,10 +19,10 @@ export function kindOf(type: string): ValueKind {
 export function asText(field: EventField, kind: ValueKind, sql: string): string {
   const value = `(${sql})`
   const text = `CONVERT(${convert(field, kind, value)} USING utf8mb4)`
-  // PHP encodes an empty map as an array.
+  // Treat `[]` as no headers because PHP encodes an empty map as an array.
   if (field === 'headers') return `NULLIF(${text}, '[]')`
-  // Debezium users request a tombstone with a null payload. A failed conversion also returns NULL but must not become a
-  // tombstone.
+  // Map a NULL payload to JSON null, which Debezium users write to request a tombstone. Test the original value because a failed
+  // conversion also returns NULL and must not become a tombstone.
   return field === 'payload' ? `IF(${value} IS NULL, 'null', ${text})` : text
 }
 

@@ -41,7 +41,10 @@ const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('co
   WHERE conrelid IN (TABLE tables) AND contype = 'f'
     AND conparentid NOT IN (SELECT oid FROM pg_constraint WHERE conrelid IN (TABLE tables))`
 
-/** An index left invalid by a failed build can be missing any row, so give it a condition that guarantees nothing. */
+/**
+ * Selects unique keys and exclusion constraints. An index left invalid by a failed build can be missing any row, so it gets a
+ * `condition` like a partial index. That condition is `false`, which doesn't exempt any row from the constraint.
+ */
 const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' ELSE 'unique key' END, c.relname,
     (SELECT CAST(json_agg(pg_get_indexdef(c.oid, n, false) ORDER BY n) AS text) FROM generate_series(1, i.indnkeyatts) n),
     strpos(pg_get_indexdef(c.oid), ' NULLS NOT DISTINCT') = 0,
@@ -56,7 +59,7 @@ const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' E
   WHERE i.indrelid IN (TABLE tables) AND (i.indisunique OR i.indisexclusion)
     AND (i.indrelid = (TABLE adopted) OR NOT c.relispartition)`
 
-/** INSERT ... RETURNING must also pass the SELECT policies. */
+/** Selects the INSERT and SELECT policy clauses. Both matter because INSERT ... RETURNING must also pass SELECT policies. */
 const clauses = `SELECT polname, polpermissive, polroles, command,
       format(
         'row_security_active(%L) AND (%s)',
@@ -70,7 +73,7 @@ const clauses = `SELECT polname, polpermissive, polroles, command,
     FROM pg_policy, LATERAL (VALUES ('a', COALESCE(polwithcheck, polqual)), ('r', polqual)) AS clauses (command, clause)
     WHERE polrelid = (TABLE adopted) AND CAST(polcmd AS text) IN ('*', command) AND clause IS NOT NULL`
 
-/** A row only needs to pass one of the permissive policies that apply to a role. */
+/** Combines permissive policies with OR because a row only needs to pass one of those that apply to a role. */
 const policies = `(WITH clauses AS (${clauses})
   SELECT 'policy', polname, '[]', false,
     '(' || string_agg(format('(NOT (%s) OR %s)', applies, passes_one), ' AND ' ORDER BY command) || ')', NULL

@@ -18,9 +18,9 @@ const settings: Readonly<Record<string, string>> = {
   lock_timeout: '1200ms',
   statement_timeout: '0',
   idle_in_transaction_session_timeout: '0',
-  // A policy would hide pending rows. With this setting it raises an error instead.
+  // Raise an error instead of letting a row-level security policy silently hide pending rows.
   row_security: 'off',
-  // Keys are stored as text.
+  // Use a fixed date format because row keys, which can include dates, are stored as text and parsed later.
   datestyle: 'ISO',
   ...exactSettings,
   jit: 'off',
@@ -41,7 +41,7 @@ export const postgresAdoption: AdoptionEngine = {
       .join(',\n  ')}`,
   ],
   limitIdleTime: "SET LOCAL idle_in_transaction_session_timeout = '700ms'",
-  // Writers lock a table briefly to extend it, so an even shorter limit would fail many batches.
+  // Don't go below 10 ms. Writers briefly lock a table to extend its file, so a shorter timeout would fail many batches.
   stopWaiting: ["SET LOCAL lock_timeout = '10ms'"],
   lockKeys: () => [],
   waitForKey: (schema, key) => `${ownTable(schema, 'lock_moved_key')}(${key}, TRUE)`,

@@ -22,7 +22,7 @@ import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 /** These errors aren't caused by the row, so propagate them to the service. */
 const PASS_ON = 'WHEN transaction_rollback OR lock_not_available OR insufficient_resources OR operator_intervention THEN RAISE;'
 
-/** PostgreSQL fires triggers in the order of their names. */
+/** Returns the trigger names. The digits control the firing order because PostgreSQL fires triggers in name order. */
 function namesOf(schema: string, table: TableName): Readonly<Record<'where' | 'mark' | 'map' | 'refuse' | 'send', string>> {
   const prefix = triggerPrefix(schema, table)
   return {
@@ -47,7 +47,7 @@ export const triggerNames: AdoptionEngine['triggerNames'] = (adoption) => {
 const choiceSetting = ({ schema, table }: Adoption, place: 'function' | 'clause'): string =>
   `'outbox.${namesOf(schema, table).where}_' || (pg_trigger_depth()${place === 'function' ? ' - 1' : ''})`
 
-/** If the --where trigger is disabled, every row is sent. */
+/** Reads the stored --where result. It's empty if the --where trigger is disabled, in which case every row is sent. */
 const choiceIn = (adoption: Adoption, place: 'function' | 'clause'): string =>
   `COALESCE(current_setting(${choiceSetting(adoption, place)}, true), '')`
 
@@ -72,7 +72,7 @@ function requireColumns(values: readonly MappedValue[]): string {
   return `outbox_text := num_nulls(${['0', ...columns].join(', ')});`
 }
 
-/** The trigger passes an argument if --where raised an error for the row. */
+/** Refuses a row if --where raised an error for it. The `refuse` trigger signals that case by passing an argument. */
 const REFUSE_UNCHOSEN = `
   IF TG_NARGS > 0 THEN
     outbox_fields := CAST(outbox_fields AS jsonb) || jsonb_build_object(
@@ -83,8 +83,9 @@ const REFUSE_UNCHOSEN = `
 `
 
 /**
- * The exception blocks don't write anything, so their subtransactions don't consume IDs. If the mapping fails, a second attempt
- * identifies the failing fields. It replans each expression, which also handles cached plans that predate a column type change.
+ * Builds the trigger function that maps a row to event fields. Its exception blocks don't write anything, so they don't consume
+ * transaction IDs. If the mapping fails, the function evaluates each field separately to identify the failing ones. That replans
+ * each expression, which also handles cached plans that predate a column type change.
  */
 export function mapFunction(adoption: Adoption, state: 'moving' | 'forwarding'): string {
   const { schema, table, fields } = adoption
@@ -140,7 +141,10 @@ END`
   return triggerFunction(adoption, namesOf(schema, table).map, body)
 }
 
-/** The second attempt handles cached plans that predate a column type change. */
+/**
+ * Builds the trigger function that evaluates --where. After an error, the function retries using EXECUTE in case its cached plan
+ * predates a column type change.
+ */
 function whereFunction(adoption: Adoption, where: MappedValue): string {
   const { schema, table } = adoption
   const select = (row: string): string =>
@@ -168,7 +172,10 @@ END`
   return triggerFunction(adoption, namesOf(schema, table).where, body)
 }
 
-/** A row that cannot be marked is stored as the service wrote it. PostgreSQL computes generated columns again. */
+/**
+ * Builds the trigger function that applies --mark. A row that can't be marked is stored unchanged. The function only computes
+ * generated columns to check constraints, and PostgreSQL recomputes them when it stores the row.
+ */
 function markFunction(adoption: Adoption): string {
   const { schema, table, mark, generated, markConstraints } = adoption
   const rowOf = (record: string): string => `FROM (SELECT ${record}.*) AS ${quotedIdentifier(table.name)}`
@@ -233,7 +240,7 @@ export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isB
     ...(table.partitionOwner === null
       ? []
       : [`GRANT EXECUTE ON FUNCTION ${generated}, ${own('forward_row')}() TO ${quotedIdentifier(table.partitionOwner)}`]),
-    // lastval() checks this privilege.
+    // `forward_row` uses this sequence to preserve the service's lastval(), which fails unless the caller can read it.
     `GRANT SELECT ON SEQUENCE ${own('kept_lastval')} TO PUBLIC`,
     ...trigger(names.map, 'AFTER', `${own(names.map)}()`, "NOT IN ('no', 'failed')"),
     ...trigger(names.send, 'AFTER', `${own('forward_row')}(${quoteText(sourceOf(table))})`, "<> 'no'"),

@@ -20,9 +20,9 @@ export function kindOf(type: string): ValueKind {
 
 export function asText(field: EventField, kind: ValueKind, sql: string): string {
   const text = convert(field, kind, `(${sql})`)
-  // PHP encodes an empty map as an array.
+  // Treat `[]` as no headers because PHP encodes an empty map as an array.
   if (field === 'headers') return `NULLIF(${text}, '[]')`
-  // Debezium users request a tombstone with a null payload.
+  // Map a NULL payload to JSON null, which Debezium users write to request a tombstone.
   return field === 'payload' ? `COALESCE(${text}, 'null')` : text
 }
 
