@@ -43,7 +43,7 @@ function onOutputError(stream: NodeJS.WriteStream, { code }: NodeJS.ErrnoExcepti
 
 function watchOutputErrors(): void {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', (error: Error) => onOutputError(stream, error))
-  // A write can fail after the command has returned.
+  // Check at exit because a write can fail after the command has returned.
   process.on('exit', (code) => {
     if (hasLostOutput && code === exitCode.ok) process.exitCode = exitCode.failed
   })

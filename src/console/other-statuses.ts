@@ -18,7 +18,7 @@ export async function countOtherStatuses(
     const events = queued.reduce((sum, one) => sum + (one.destination === filter.to ? 0 : one.pending + one.failed), 0)
     if (events > 0) otherStatuses.push({ status, events })
   }
-  // Retrying uses a different action per status. Dropping the status filter would also send scheduled events.
+  // Don't offer a combined filter for retries. Each status needs its own action, and scheduled events would also be sent.
   if (otherStatuses.length === 0 || intent.action === 'send' || intent.action === 'redrive') return { otherStatuses }
   // Exclude new events by write time because the usual bound on due time would also exclude scheduled events.
   return { otherStatuses, filterForAll: { ...filter, writtenUntilMs: Math.min(filter.writtenUntilMs ?? Infinity, nowMs + 1) } }

@@ -75,7 +75,7 @@ async function respond(outbox: ConsoleContext, signIn: SignIn | null, request: P
 
 function failure(error: unknown): PageResponse {
   if (error instanceof OutboxError) return refuse(error instanceof ConfigurationError ? 400 : 500, errorLine(error))
-  // The message of any other error may contain event data.
+  // Return only the name of an unexpected error because its message may contain event data.
   return refuse(500, `the console failed with ${error instanceof Error ? error.name : 'an unknown error'}`)
 }
 
@@ -83,7 +83,7 @@ function failure(error: unknown): PageResponse {
 function redeemToken(signIn: SignIn, token: string, cookies: string | undefined): PageResponse {
   const cookie = signIn.exchange(token)
   if (cookie !== null) return { status: 303, headers: { location: './', 'set-cookie': cookie }, body: '' }
-  // The user has reloaded the page or gone back.
+  // Accept a used link from a browser that's already signed in, such as after a reload.
   if (signIn.isSignedIn(cookies)) return { status: 303, headers: { location: './' }, body: '' }
   return { status: 403, headers: { 'content-type': 'text/html; charset=utf-8' }, body: usedPage }
 }

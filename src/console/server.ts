@@ -6,7 +6,7 @@ import type { ConsoleContext } from './handlers.js'
 import { createSignIn, type SignIn } from './sign-in.js'
 import { serveConsole } from './router.js'
 
-/** Leaves room for the largest valid body, which lists the request IDs of 10,000 batches. */
+/** The request size limit. It fits the largest valid body, which lists the request IDs of 10,000 batches. */
 const maxBodyBytes = 1024 * 1024
 
 export interface ConsoleServer {

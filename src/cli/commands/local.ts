@@ -91,7 +91,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
       secretsEndpoint: options.secretsEndpoint,
     }),
   ).catch((error: unknown) => {
-    // Ctrl-C also reaches the child processes, which causes startup to fail.
+    // Ignore startup errors after Ctrl-C, which also kills the child processes that are still starting.
     if (stop.aborted) return undefined
     throw error
   })

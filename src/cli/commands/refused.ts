@@ -37,7 +37,7 @@ interface RefusedOptions extends ConnectionOptions, CorrectionOptions {
 }
 
 const changeFlags = ['all', 'limit', 'dryRun', 'reason'] as const
-/** Lists the flags that only some actions take. */
+/** The flags that each action accepts in addition to the common ones. */
 const flagsOf = {
   list: ['all', 'limit'],
   show: ['payload', 'sourceRow'],

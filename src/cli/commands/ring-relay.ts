@@ -9,7 +9,7 @@ import { formatAge } from '../output/text.js'
 import { withDatabase } from './command.js'
 
 const READ_TIMEOUT_MS = 5_000
-/** An operator's machine may be far from the region, and may have to fetch credentials first. */
+/** The timeout for invoking the relay. It allows time to fetch credentials and reach a distant region. */
 const RING_TIMEOUT_MS = 10_000
 
 /**

@@ -70,7 +70,7 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
     })
 }
 
-/** Errors can also reveal other hosts, such as certificate names, the client address or a custom AWS endpoint. */
+/** Patterns for the ARNs, URLs and hosts to mask in errors, including certificate names and the client's own address. */
 const maskedPatterns: readonly (readonly [RegExp, string])[] = [
   [/arn:aws[^\s;,)"']+/g, '<ARN>'],
   [/https?:\/\/[^\s;,)"']+/g, '<URL>'],
@@ -91,6 +91,6 @@ export function withoutAddresses(
     databaseOptions.kind === 'direct' ? text.replaceAll(address, '<URL>') : text,
   )
   const host = databaseOptions.kind === 'direct' ? parseDatabaseUrl(databaseOptions.url).host : ''
-  // A name without a dot, such as "db", reveals nothing and may be part of another word.
+  // Don't mask a hostname without a dot, such as "db". It reveals nothing and may be part of another word.
   return host.includes('.') ? masked.replaceAll(host, '<host>') : masked
 }

@@ -156,7 +156,7 @@ export function readSchema(options: ConnectionOptions, terminal: Terminal): stri
   return parseSettings({ schema: named(databaseSettings.schema, flags.schema, options) }, given(options, terminal)).schema
 }
 
-/** Collects the values under the names of both the flags and the environment variables. */
+/** Collects the connection values, keyed by flag name and by environment variable. */
 function given(options: ConnectionOptions, terminal: Terminal): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(
     Object.entries(flags).flatMap(([key, { name, flag }]) => {

@@ -15,7 +15,7 @@ export function mappingLines({ table, fields }: Adoption): readonly string[] {
   return [printable(`Each row in ${sourceOf(table)} becomes an event with these fields:`), ...indented(lines)]
 }
 
-/** Only UUIDs are used unchanged as event IDs, and the column type doesn't always show whether a value is a UUID. */
+/** Describes where a field's value comes from. For the ID, also notes that a UUID is derived from any non-UUID value. */
 function describeSource(table: SourceTable, { field, kind, sql, columns, isExpression }: MappedField): string {
   const source = isExpression ? sql : columns.join()
   if (field !== 'id' || (!isExpression && table.columns.find(({ name }) => name === source)?.type === 'uuid')) return source

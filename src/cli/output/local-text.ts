@@ -26,7 +26,7 @@ export function readyText(
     '',
     'Paste into another shell to connect an AWS SDK or commands such as outbox status:',
     '',
-    // A URL would take precedence, and commands meant for this stack would reach another database.
+    // Unset the URL because it overrides the variables below and would send commands to another database.
     'unset OUTBOX_DATABASE_URL',
     ...Object.entries(environment).map(([name, value]) => `export ${name}=${value}`),
     '',

@@ -48,7 +48,7 @@ export function flagsThatCorrect({ column, reason }: RefusedRow, tried: Correcti
   if (column === 'event_type') return '--set event_type=<text>'
   if (column !== 'payload') return `--set ${column}=<text> or --unset ${column}`
   const isString = reason.startsWith(PAYLOAD_IS_STRING)
-  // Any other reason means that no payload was kept.
+  // For any other reason, no payload was saved, so the user must supply one.
   if (!isString && reason !== PAYLOAD_NOT_JSON) return '--payload-file <file>'
   return `${isString && tried.unquote === undefined ? '--unquote, ' : ''}--wrap <field> or --payload-file <file>`
 }

@@ -25,7 +25,7 @@ function App() {
   const address = useAddress()
   const [intent, plan] = useState<ActionIntent | null>(null)
   const isNow = address.page === ''
-  // The other pages need only the names of the outbox and its destinations, which rarely change.
+  // Poll frequently only on the overview. Other pages just use the outbox and destination names, which rarely change.
   const now = useQuery('now', request, isNow ? 10 : daySeconds)
   const { answer = null, error } = now
   useEffect(() => {

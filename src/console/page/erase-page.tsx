@@ -106,7 +106,7 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
   const [typedCount, setTypedCount] = useState('')
   const isConfirmed = reason.trim() !== '' && (events <= 1 || typedCount.trim() === String(events))
   const [progress, setProgress] = useState<ErasureProgress | null>(null)
-  // After an error, another click continues the same erasure.
+  // Keep the same request ID so that clicking again after an error continues the erasure.
   const [request] = useState(() => crypto.randomUUID())
   const isShown = useRef(true)
   useEffect(() => () => void (isShown.current = false), [])

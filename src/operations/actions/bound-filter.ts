@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { ActionFilter, ActionName } from '../../store/shared/engine-port.js'
 
-/** These actions select failed or delivered events, which can reach that status again between two batches. */
+/** Actions that need a time bound because an event could fail or be delivered again between batches and be selected twice. */
 const boundedActions: readonly ActionName[] = ['redrive', 'release', 'replay']
 
 /**

@@ -35,7 +35,10 @@ export async function resolveSelector(
   }
 }
 
-/** Rejects a padded value only if it has no matches but the trimmed value does, since stored values can be padded too. */
+/**
+ * Rejects a search value with stray leading or trailing characters, such as spaces, if only the trimmed value matches any events.
+ * Trimming automatically would be wrong because stored values can contain the same characters.
+ */
 async function refuseMisleadingPadding(
   executor: SqlExecutor,
   schema: string,

@@ -16,7 +16,7 @@ import { explainLostReply } from './execute.js'
 
 /** The changes to apply when converting a refused row to an event. */
 export interface Correction {
-  /** The new values of these columns. */
+  /** Replacement values, keyed by column. */
   readonly values: Readonly<Partial<Record<ValueColumn, string | null>>>
   /** Gives the event a new, random id. */
   readonly newId?: true | undefined

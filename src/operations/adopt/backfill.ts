@@ -26,7 +26,7 @@ import { integer, single, text } from '../../store/shared/row.js'
 import { FIRST_BATCH_ROWS, halving, isStillBackfilling, nextSize, withoutWaiting } from './batches.js'
 import { columnsIn } from './sql-text.js'
 
-/** Counts the listed rows that this command handled. */
+/** The outcomes of the pending rows that this command backfilled. */
 export interface BackfillTotals {
   sent: number
   refused: number
@@ -42,7 +42,7 @@ export interface BackfillTotals {
 
 export type OnProgress = (moved: number, listed: number) => void
 
-/** The condition, the mapping or the mark failed for some row of a batch. */
+/** Thrown when the SQL from --where, --map or --mark fails on a row in a batch. */
 class RowFailure extends Error {
   constructor(
     readonly step: 'where' | 'map' | 'mark',
@@ -54,7 +54,8 @@ class RowFailure extends Error {
 }
 
 /**
- * The statement that lists all rows failed. If --where fails on a row written since the check, it's evaluated per batch instead.
+ * Thrown when listing the pending rows fails. A recently written row may have caused an error in --where, so the backfill lists
+ * the rows again without --where and applies it per batch.
  */
 class ListingFailure extends Error {
   constructor(override readonly cause: SqlError) {
@@ -198,7 +199,9 @@ async function markRows(run: RunSql, backfill: Backfill, batch: Batch): Promise<
   }
 }
 
-/** Detects marks that a rule or trigger silently canceled. This only works if the condition reads a marked column. */
+/**
+ * Counts rows where a rule or trigger silently canceled the mark. Returns 0 unless --pending or --where reads a marked column.
+ */
 async function countStillPending(run: RunSql, backfill: Backfill, batch: Batch): Promise<number> {
   const { table, mark, generated, where } = backfill.adoption
   const read = columnsIn(backfill.engine.name, table.columns, pendingSql(backfill.pending.condition, where?.sql))

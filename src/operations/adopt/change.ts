@@ -19,7 +19,7 @@ export interface Change {
   readonly startsBackfill: boolean
   /** True if the backfill may include rows that were already forwarded but not marked. */
   readonly mayRepeatRows: boolean
-  /** The options in use that this command omits or changes. */
+  /** The previously installed options that this command omits or changes. */
   readonly replacedOptions: readonly string[]
 }
 
@@ -73,7 +73,7 @@ export function decideChange(
     return { record: earlier, installs: false, startsBackfill, mayRepeatRows: false, replacedOptions: [] }
   }
 
-  // The earlier backfill does not cover the rows that were written while there was no trigger.
+  // If the trigger was missing for a while, forget the earlier backfill because it didn't cover rows written during that time.
   const hasGap = earlier?.state === 'undone' || (earlier?.state === 'forwarding' && wasAlwaysMarked && !isIntact)
   const earlierBackfill = hasGap ? undefined : before?.pending
   const revision = shortHash(checksum + (earlier?.revision ?? ''))

@@ -29,7 +29,7 @@ export interface DryRun {
   readonly excluded: number
   /** `sent` and `refused` are null if the failing rows couldn't be counted. */
   readonly sent: number | null
-  /** The sent rows that would wait for their `available_at`. */
+  /** The number of rows in `sent` that would be delayed until their `available_at`. */
   readonly scheduled: number
   /** The scheduled rows that would lose their ordering key. */
   readonly withoutKey: number
@@ -149,7 +149,7 @@ async function leaveOutFailures(context: AdoptionContext, adoption: Adoption, ro
   const failures: RowProblem[] = []
   const failedFields: EventField[] = []
   let { condition } = rows
-  /** Returns false if the rows could not be counted. */
+  /** Excludes the rows where `sql` fails from later queries. Returns false if there are too many to find. */
   const leaveOut = async (flag: string, sql: string): Promise<boolean> => {
     const found = await findFailingRows(context, adoption, { ...rows, condition }, flag, sql)
     if (found === undefined) return true

@@ -129,7 +129,10 @@ function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
   ]
 }
 
-/** Ignores single-partition indexes and partial indexes that exclude non-null values because they don't guarantee uniqueness. */
+/**
+ * Returns the other columns in each unique key that includes `column`. Ignores indexes that don't guarantee uniqueness across the
+ * table: single-partition indexes and partial indexes that exclude non-null values.
+ */
 function uniqueKeysOf(
   engine: AdoptionEngine,
   table: SourceTable,

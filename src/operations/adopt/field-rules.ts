@@ -35,7 +35,7 @@ export interface FieldRule {
   readonly fields: readonly EventField[]
   /** True if the mapping would lose events or refuse every row. This prevents mapping an optional field automatically. */
   readonly loses?: true
-  /** Completes the sentence "The column …" if the evidence disagrees with the field. */
+  /** Returns the problem as text that follows "Column <name>", or false if the rule doesn't apply. */
   readonly finds: (evidence: Evidence) => string | false
   /** Suggests an expression to use instead. */
   readonly instead?: (evidence: Evidence) => string
@@ -46,7 +46,10 @@ const allButId: readonly EventField[] = [...textFields, 'event_version', 'header
 
 const isTime = ({ kind }: SourceColumn): boolean => kind === 'instant' || kind === 'time'
 const isUnique = ({ uniqueWith }: Pick<Evidence, 'uniqueWith'>): boolean => uniqueWith.some((others) => others.length === 0)
-/** Ignores time columns in unique keys because time-partitioned tables must include one in every key. */
+/**
+ * Returns whether a column is unique enough for an ID. Time columns in a unique key are ignored because partitioning by time
+ * requires them.
+ */
 const isUniqueId = ({ column, uniqueWith }: Evidence): boolean =>
   column.isSerial || /uuid/i.test(column.defaultSql ?? '') || uniqueWith.some((others) => others.every(isTime))
 const partnersOf = ({ uniqueWith }: Evidence): string => (uniqueWith[0] ?? []).map(({ name }) => name).join(' and ')

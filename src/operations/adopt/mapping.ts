@@ -35,7 +35,10 @@ const candidatesFor = ({ columns }: SourceTable, field: EventField): readonly st
 
 export const suggestColumn = (table: SourceTable, field: EventField): string | undefined => candidatesFor(table, field)[0]
 
-/** Lists all candidates because names can mislead. For example, Brighter's `MessageType` only contains "command" or "event". */
+/**
+ * Suggests a --map flag with every candidate column because names can mislead. For example, Brighter's `MessageType` only
+ * contains "command" or "event".
+ */
 function askForColumn(table: SourceTable, field: EventField): string {
   const names = candidatesFor(table, field)
   return `--map ${field}=${names.length === 1 ? names.join() : `<${names.join(' or ') || 'column'}>`}`

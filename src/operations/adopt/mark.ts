@@ -52,14 +52,17 @@ export async function readMarking(
   return { ...rules, engine, table, changed }
 }
 
-/** Ignores a foreign key's condition because it also references columns in another table. */
+/** Returns the columns that a constraint reads. Skips a foreign key's condition, which also references another table. */
 const columnsOfConstraint = (marking: Marking, { kind, parts, condition }: TableConstraint): readonly string[] =>
   columnsOf(marking, ...parts, kind === 'foreign key' ? '' : (condition ?? ''))
 
 export const touchedConstraints = (marking: Marking): readonly TableConstraint[] =>
   marking.constraints.filter((constraint) => columnsOfConstraint(marking, constraint).some((name) => marking.changed.has(name)))
 
-/** Probes can fail, so `run` must use a separate transaction per statement and throw ConfigurationError for invalid SQL. */
+/**
+ * Plans how the trigger applies --mark without violating a constraint. The test queries can fail, so `run` must use a separate
+ * transaction per statement and throw ConfigurationError for invalid SQL.
+ */
 export async function planMark(
   marking: Marking,
   run: RunSql,
@@ -107,7 +110,8 @@ async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAs
 }
 
 /**
- * Plans the guard for a constraint. Proofs that only read the mark's constants are the same for every row and are evaluated now.
+ * Builds the guard, a condition that the trigger checks to avoid violating this constraint when it marks a row. A `Proof` that
+ * only reads constants from --mark has the same result for every row, so it's evaluated here.
  */
 async function protect(
   marking: Marking,

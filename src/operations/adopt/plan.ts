@@ -196,8 +196,8 @@ function findOrder(
 }
 
 /**
- * Counts the rows to backfill and tests a new mark on a sample, since it may violate a constraint only for pending rows. A
- * previously installed mark isn't tested because it left exactly those rows pending.
+ * Counts the rows to backfill and tests a new --mark on a sample, since it may violate a constraint only for pending rows. A
+ * previously installed mark isn't tested because the trigger deliberately leaves rows pending when it can't mark them.
  */
 export async function checkPendingRows(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
   await checkWhere(context, adoption, pending)

@@ -65,6 +65,9 @@ export async function findRowFlaw(source: Source, run: RunSql, sql: string): Pro
   return `contains ${JSON.stringify(sql)}, which a trigger cannot evaluate. Do not use schema-qualified column names or system columns`
 }
 
-/** Tests the expression without the column because a matching name in a subquery could belong to another table. */
+/**
+ * Returns whether an expression reads a column by checking if it fails without that column. Matching the name isn't enough
+ * because a subquery could use the same name for another table's column.
+ */
 export const readsColumn = async (source: Source, run: RunSql, value: MappedValue, column: SourceColumn): Promise<boolean> =>
   value.columns.includes(column.name) && !(await isValidOnRow(source, run, value.sql, column))

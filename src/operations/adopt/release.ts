@@ -31,8 +31,8 @@ interface Released {
 const MAX_ARRIVALS_PER_ROW = 0.8
 
 /**
- * Blocks writers during the last batch so that no rows are left behind. If the writers outpace this connection, they're blocked
- * for an increasing share of the batches until the number of held rows starts to fall.
+ * Sends the rows that were held during the backfill. Writers are blocked during the last batch so that no rows are left behind.
+ * If writers outpace this connection, they're blocked for more and more batches until the number of held rows starts to fall.
  */
 export async function releaseHeldRows(context: AdoptionContext, record: AdoptionRecord, last: LastStep): Promise<void> {
   const { clock } = context

@@ -7,14 +7,17 @@ import type { Throughput } from './throughput.js'
 export type Bottleneck =
   | { readonly kind: 'hot-key'; readonly orderingKey: string }
   | { readonly kind: 'rate-limit'; readonly maxPerSecond: number }
-  /** The limit is the number of request slots, the relay's CPU, the calls to the database, or the destination's quota. */
+  /**
+   * In order, these kinds mean that delivery is limited by concurrent requests, relay CPU, database calls or the destination's
+   * quota.
+   */
   | ({ readonly kind: 'destination' | 'relay' | 'database' | 'throttled' } & RequestLoad)
   | { readonly kind: 'unknown' }
   | { readonly kind: 'stalled' }
   /** Relay runs are completing without sending any requests to this destination. */
   | { readonly kind: 'unserved' }
 
-/** The utilization that counts as full. It's below 100% because slots are also idle between claims. */
+/** The utilization at which request slots count as saturated. It's below 100% because slots are idle between claims. */
 const FULL_SLOTS_PERCENT = 70
 const FULL_CPU_PERCENT = 85
 /** Fewer throttled requests than this don't trigger a backoff, so they can't explain a backlog. */
@@ -41,13 +44,13 @@ export function findBottleneck(cause: Cause, throughput: Throughput, { life, loa
   const isAtLimit = throughput.delivered >= SHARE_OF_RATE_LIMIT * maxPerMinute || throughput.written > maxPerMinute
   if (rateLimit !== null && isAtLimit && !areSlotsFull) return rateLimit
 
-  // `events` counts the first event per key, which is the only one that can be sent. If slots are idle, they can handle
-  // single-event keys, so count only the keys with a backlog.
+  // Ordering is the bottleneck if there are too few keys to fill the request slots. `events` counts the first event of every key.
+  // When slots are idle, keys with a single event aren't delayed, so count only keys with a backlog (`keysBehind`).
   const hasFewKeys = (areSlotsFull ? events : keysBehind) <= (load?.keysInFlight ?? 1)
   if (behind > events && hasFewKeys && orderingKey !== null) return { kind: 'hot-key', orderingKey }
 
   if (load === null) return rateLimit ?? { kind: 'unknown' }
-  // A busy event loop reads responses late, which makes the slots look full as well.
+  // Check the CPU first because a busy event loop reads responses late, which also makes the request slots look full.
   if (load.cpuPercent >= FULL_CPU_PERCENT) return { kind: 'relay', ...load }
   return { kind: areSlotsFull ? 'destination' : 'database', ...load }
 }

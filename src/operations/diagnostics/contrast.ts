@@ -30,7 +30,7 @@ const MAX_CONTRASTS = 5
 const RARE_SHARE = 0.1
 /** Extends the comparison window after a failure because an invalid event fails on its first attempt. */
 const AFTER_FAILURE_MS = 60_000
-/** How long after an outage's first rejection requests already in flight may still succeed. */
+/** Successes this soon after a rejection don't rule out an outage because those requests may already have been in flight. */
 const IN_FLIGHT_MS = 1000
 
 export async function readContrasts(
@@ -70,7 +70,7 @@ function commonTraits(shared: SharedTraits | null, rejected: readonly EventTrait
     { name: 'eventVersion', value: sampled('eventVersion') },
     { name: 'aggregateType', value: sampled('aggregateType') },
   ] as const
-  // These traits are only meaningful for multiple events, since they'd distinguish any single event.
+  // Only use these traits if multiple events were rejected. Any single event differs from the others in its ID or key.
   const ofEntity = [
     { name: 'aggregateId', value: sampled('aggregateId') },
     { name: 'orderingKey', value: shared?.orderingKey },

@@ -6,7 +6,7 @@ import type { Cause } from '../../store/monitor/causes.js'
 export interface Flood {
   readonly destination: string
   readonly eventType: string
-  /** Its share of the oldest waiting events, rounded down. */
+  /** The percentage of the oldest waiting events that have this type, rounded down. */
   readonly percent: number
 }
 

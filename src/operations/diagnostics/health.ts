@@ -42,7 +42,7 @@ export type HealthReport = { readonly results: readonly HealthResult[] } & (
 )
 
 const maxTransactionSeconds = 600
-/** A smaller difference between the clocks could be caused by a slow reply. */
+/** The maximum clock skew between this machine and the database. A smaller difference could just be a slow response. */
 const maxSkewMs = 10_000
 /** `runChecks` yields its results in this order, so an error belongs to the first check without a result. */
 const checkOrder = ['database', 'schema', 'installation', 'rights', 'clock', 'trigger', 'orphans', 'vacuum', 'lost'] as const
@@ -76,7 +76,7 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   const grantSql = migration.grantRole((await readRoleNames(context)).operator, user, host)
   yield { name: 'rights', ok: mayOperate, user, roles, grantSql }
 
-  // The first ping may have waited for the cluster to resume, which would look like clock skew.
+  // Ping again because the first ping may have waited for the cluster to resume, which would look like clock skew.
   const { skewMs } = await ping(database)
   yield { name: 'clock', ok: Math.abs(skewMs) <= maxSkewMs, skewMs }
 

@@ -14,7 +14,7 @@ import { readHeartbeats } from '../../store/monitor/heartbeats.js'
 import { type Sample, prometheusText, withZeros } from '../../telemetry/prometheus.js'
 import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 
-/** Allows for a paused cluster, which takes 30 seconds to resume. */
+/** The timeout for reading the metrics. It allows for a paused cluster, which takes 30 seconds to resume. */
 const limitMs = 60_000
 
 /** Returns the backlog metrics and the result of the last cleanup in the Prometheus text format. */
@@ -31,9 +31,9 @@ export async function readMetrics(database: SqlDatabase, schema: string, install
   let areRefusedRowsCounted = false
   if (!(await isSchemaBehind(database, schema))) {
     await checkDebeziumLog({ store, backlogs, telemetry, deadline })
-    // Only the monitor advances the scan position, which keeps scrapes read-only.
+    // Don't advance the lost-event scan, so that scrapes stay read-only. The monitor advances it.
     telemetry.metric('LostEvents', (await store.findLostEvents({ deadline })).events)
-    // Custom roles don't receive the grants that a new release adds.
+    // Omit this metric if permission is denied, since custom roles don't receive the grants that a new release adds.
     areRefusedRowsCounted = (await checkRefusedRows(store, telemetry, deadline).catch(nullIfUnreadable)) !== null
   }
   await checkReplicationSlot({ store, backlogs, telemetry, deadline })

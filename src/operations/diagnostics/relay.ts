@@ -37,7 +37,8 @@ export function diagnoseRelay(state: DeliveryState, { areEventsLate }: { readonl
 
   const restMs = longestRestMs(state)
   const plannedMs = restMs === undefined ? 1000 * scheduleOf(state).tickSeconds : WAKE_UP_INTERVAL_MS
-  // A relay process runs back to back, so allow for long runs. Use the longest because a restart may have cut the latest short.
+  // A relay process starts each run when the previous one ends, so the interval is at least a run's duration. Use the longest
+  // recorded run because a restart may have cut the latest one short.
   const intervalMs = Math.max(plannedMs, Math.min(longestMs ?? 0, MAX_PASS_MS))
   const silenceLimitMs = 3 * intervalMs + 2 * START_DELAY_MS
   const common = { lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }

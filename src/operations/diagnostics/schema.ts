@@ -14,7 +14,7 @@ export interface SchemaDiagnosis {
   readonly help?: string
 }
 
-/** Limits the list because a restore without grants causes dozens of differences that all have the same fix. */
+/** The maximum number of schema differences to list. A restore without grants causes dozens that all have the same fix. */
 const MAX_LISTED = 3
 
 /** Checks the schema's version, the server's settings, and then the tables, routines and grants. */
@@ -58,7 +58,9 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
   }
 }
 
-/** Downgrades a placement error to a warning because operators can inspect any database's outbox. */
+/**
+ * Turns an error from `checkPlacement` into a warning because operators may inspect an outbox that belongs to another database.
+ */
 function asWarning(error: unknown): readonly string[] {
   if (error instanceof SchemaError) return [error.message]
   throw error

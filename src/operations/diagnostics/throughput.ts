@@ -18,9 +18,9 @@ export interface DestinationThroughput extends Throughput {
   readonly destination: string
 }
 
-/** Below this rate, load is too light to be the cause of a backlog. */
+/** The minimum write rate for reporting a growing backlog. A lighter load can't be the cause. */
 const minLoadPerMinute = 60
-/** Shorter waits are normal traffic and too brief to estimate a drain time from the current rates. */
+/** The minimum event age that counts as a backlog. Shorter waits are normal and too brief to estimate a drain time. */
 const minBacklogSeconds = 10
 
 /** Returns the current rates if there is a backlog, and otherwise the averages of the last five minutes. */

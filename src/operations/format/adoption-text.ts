@@ -24,11 +24,14 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
   }
 }
 
-/** The service must stop because rows aren't forwarded between the two commands. Without a mark, sent rows still look pending. */
+/**
+ * Advice for a renamed table. The service must stop because rows aren't forwarded between the undo and the new adoption. Without
+ * --mark, sent rows still look pending, so --pending would resend them.
+ */
 export const adviseOnRename = (undo: string): string =>
   `stop the service that writes to it, run ${undo}, and adopt the table under its new name. ` +
   'To avoid resending rows with new IDs, omit --pending unless you have always used --mark for this table'
 
-/** Neither privilege allows selecting rows. */
+/** Suggests the privileges that let the monitor see a table's definition without allowing it to read any rows. */
 export const adviseOnPrivileges = (account = 'the user that ran the migration'): string =>
   `grant REFERENCES and TRIGGER on it to ${account} because the monitor reads the catalog as that user`

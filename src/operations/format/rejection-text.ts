@@ -49,7 +49,7 @@ export function explainRetrying(diagnostic: DiagnosticOf<'events-retrying'>, age
   const what = count <= 1 ? `event ${eventId} is ${verb},` : `${atLeast(diagnostic)}${count} events are ${verb}, the oldest`
   const { evidence, advice } = explainRejections(diagnostic, `${what} due for ${age}`)
   if (heals) return { evidence, advice: 'the relays keep retrying' }
-  // In a long backlog, events keep their error long after a single failed request.
+  // Qualify the advice because the problem may be over. In a large backlog, events keep their last error until they're retried.
   const mayBeOver = error.kind === 'other' && diagnostic.actions[0]?.action === 'send'
   return { evidence, advice: mayBeOver ? `unless the error was temporary, ${advice}` : advice }
 }
@@ -89,7 +89,7 @@ function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
   return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
 }
 
-/** Excludes webhooks because a 404 means that the server still exists and hasn't lost any events. */
+/** Returns whether the destination may have been deleted. Excludes webhooks, where a 404 shows that the server still exists. */
 function isMissing({ kind, code }: DeliveryError): boolean {
   return kind === 'not-found' && !code.startsWith('Webhook')
 }
@@ -99,7 +99,7 @@ function describeLoss(error: DeliveryError): readonly string[] {
   return ['if it was deleted, replay the events that its consumers had not received: see "Destinations missing" in the runbook']
 }
 
-/** Skips the comparison for throttling, which can affect any event, so any pattern would be a coincidence. */
+/** Describes whether other events were accepted. Skipped for throttling, which can affect any event regardless of its content. */
 function describeAcceptance(diagnostic: Diagnostic & RejectedEvents): readonly string[] {
   const { error, acceptsOthers, contrast } = diagnostic
   if (error.kind === 'throttling') return []

@@ -20,7 +20,7 @@ export function shortenedError(message: string): string {
   return characters.length <= 800 ? message : `${characters.slice(0, 500).join('')}…${characters.slice(-299).join('')}`
 }
 
-/** Quotes a name unless it's a plain word so that it can't be mistaken for part of the surrounding sentence. */
+/** Quotes a name so that it can't be mistaken for part of the surrounding sentence. Plain words are left unquoted. */
 export function quotedUnlessPlain(name: string): string {
   return /^[\w.:/-]+$/.test(name) ? name : JSON.stringify(shortened(name, 100))
 }

@@ -8,7 +8,10 @@ const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_
 const duration = /^(?:\d{1,5} ?[smhdw] ?){1,5}(?:ago)?$/
 const timestamp = /^(\d{4}-\d\d-\d\d)(?:[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?) ?(?:z|utc|([+-]\d\d)(?::?(\d\d))?)?)?$/
 
-/** Grafana, Elasticsearch and ISO 8601 write months as `M`. After a larger unit, or before seconds, it can only mean minutes. */
+/**
+ * Matches an ambiguous `M`, which means months in Grafana, Elasticsearch and ISO 8601. After a larger unit or before seconds, it
+ * can only mean minutes.
+ */
 const monthsOrMinutes = /^(\d+) ?M(?! ?\d+ ?[sS])/
 
 /** The 12- and 14-digit date formats, each with a replacement pattern that converts it to a timestamp. */

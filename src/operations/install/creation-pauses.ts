@@ -18,7 +18,10 @@ const DELETED_RELAY_MS = 95_000
 /** How long stack deletion waits for a database that may no longer exist. */
 const READ_MS = 35_000
 
-/** Records that a construct's first migration is the latest one. Later migrations clear this by replacing the digests. */
+/**
+ * Records that a construct's first migration is the most recent one, which allows a rollback to lift its pauses. The marker is
+ * stored with the setting digests, so any later migration overwrites it.
+ */
 export async function recordCreation(context: BacklogContext, creation: string): Promise<void> {
   const { database, schema, fenced = database } = context
   await recordSettingDigests(fenced, schema, { ...(await readSettingDigests(database, schema, context)), creation }, context)
@@ -34,7 +37,7 @@ export async function recordCreation(context: BacklogContext, creation: string):
 export async function endPausesOfCreation(context: BacklogContext, routing: Routing, creation: string): Promise<void> {
   const { database, schema, clock, fenced = database } = context
   if ((await readSettingDigests(database, schema, { deadline: deadlineAfter(clock, READ_MS) }))['creation'] !== creation) return
-  // A canceled first migration may still be running. Executing any fenced statement stops it.
+  // A canceled first migration may still be running. Read through `fenced` only for its side effect of stopping that migration.
   await readSettingDigests(fenced, schema, context)
   if ((await findEarlierTargets(context, creation)).length === 0) return
   await clock.sleep(DELETED_RELAY_MS)

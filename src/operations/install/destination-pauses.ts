@@ -17,7 +17,7 @@ const RETURNING =
 export interface PausePlan {
   /** The reason for a pause that continues after the migration, until an operator or rollback lifts it. */
   readonly lasting: string | null
-  /** Explains what the target is waiting for, even if an operator paused the destination for another reason. */
+  /** The message to print if the pause is related to a replaced target, even if an operator also paused the destination. */
   readonly notice: string | null
 }
 

@@ -42,7 +42,7 @@ export function findRenames(change: DestinationChange): readonly Rename[] {
   const inUse = recorded.filter(isInUse)
   const isNameReplaced = ({ from, to }: Rename): boolean => !named(wanted, from.name) && !named(inUse, to.name)
   const isSameTarget = ({ from, to }: Rename): boolean => from.target === to.target
-  // The strongest evidence comes first.
+  // Rules for recognizing a rename, from most to least reliable.
   const rules: readonly ((pair: Rename) => boolean)[] = [
     (pair) => isNameReplaced(pair) && takesBack(pair, named(recorded, pair.to.name)),
     (pair) => isSameTarget(pair) && sharesRoute(pair),
@@ -107,7 +107,7 @@ function sharesRoute({ from, to }: Rename): boolean {
   return from.eventTypes.some((eventType) => to.eventTypes.includes(eventType))
 }
 
-/** Two destinations without routes also match, since events can specify a destination directly. */
+/** Returns whether `to` replaces `from`: they share a route, or neither has routes because events specify them directly. */
 function takesPlace(pair: Rename): boolean {
   return sharesRoute(pair) || pair.from.eventTypes.length + pair.to.eventTypes.length === 0
 }
@@ -116,7 +116,9 @@ function overlap(one: Rename, other: Rename): boolean {
   return one.from === other.from || one.to === other.to
 }
 
-/** Reusing a name is unsafe because the migration runs before the relay is updated, while it still uses the name's old target. */
+/**
+ * Rejects a reused name. The migration runs before the relay is updated, so the relay would still send to the name's old target.
+ */
 function refuseReusedName({ from, to }: Rename, name: string): never {
   throw new ConfigurationError(
     `destinations.${to.name}`,

@@ -18,13 +18,13 @@ import {
 } from '../../store/migrate/takeover/outbox.js'
 import type { Takeover } from '../../store/migrate/takeover/sql-files.js'
 
-/** Shown on every takeover because only the relay knows the configured source. */
+/** Shown on every takeover of a legacy outbox because the migration can't tell whether the relay has `source` set. */
 const SOURCE_WARNING =
   'the default message source is now the installation name. If source is not set, and consumers or EventBridge ' +
   'rules match on it, set source to "outbox-relay" and replay the events that they missed'
 
 export interface TakeoverRequest extends InstallRequest {
-  /** Destinations where the deployment would replace the bus without an explicit choice. The takeover fails if there are any. */
+  /** Destinations that would get a new bus without the user explicitly requesting one. The takeover fails if there are any. */
   readonly undecidedBuses?: readonly string[] | undefined
 }
 

@@ -29,7 +29,7 @@ export interface Verification {
   readonly checks: readonly StepResult[]
 }
 
-/** Long enough for a paused Aurora cluster to resume, while still reporting an unreachable host within a minute. */
+/** The connection timeout lets a paused Aurora cluster resume but still reports an unreachable host within a minute. */
 const connectionTimeoutMs = 50_000
 const minRemovalTimeoutMs = 60_000
 

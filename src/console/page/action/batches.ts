@@ -19,7 +19,7 @@ export interface Progress {
   readonly counts?: ActionCounts
 }
 
-/** A send uses larger batches because its row updates are cheap and it isn't rate limited. */
+/** The batch size for `send`. It's larger than for other actions because the updates are cheap and aren't rate limited. */
 const maxSendSize = 10_000
 
 /**

@@ -6,7 +6,7 @@ import { ErrorBanner } from '../shared/components.js'
 import { numberText } from '../shared/format.js'
 import { refreshAll } from '../shared/polling.js'
 
-/** Long enough to cover the next relay run and a few retries. */
+/** How long to poll for an action's outcome. This covers the next relay run and a few retries. */
 const watchForMs = 3 * 60_000
 
 /** Polls and displays the delivery status of the affected events. */
