@@ -235,7 +235,7 @@ variable "relay_claim_rows" {
 }
 
 variable "relay_claim_bytes" {
-  description = "The maximum size of one claim. The Data API allows 1 MiB."
+  description = "The maximum size of a claim. Data API responses are limited to 1 MiB."
   type        = number
   default     = 700000
   nullable    = false

@@ -14,7 +14,7 @@ export interface DestinationState {
 export function stateOf(backlog: Backlog, { causes, paces, pauses }: DeliveryState, checks: readonly Check[]): DestinationState {
   const { destination, configured, paused, due } = backlog
   const state = (tone: DestinationState['tone'], text: string): DestinationState => ({ destination, text, tone })
-  if (!configured) return state('failed', destination === '' ? 'waiting for a route' : 'not configured')
+  if (!configured) return state('failed', destination === '' ? 'waits for a route' : 'not configured')
   const pause = pauses.find((one) => one.destination === destination)
   if (pause !== undefined) return state('pending', describePause(pause.actor))
   const rejectsAll = paces.some((one) => one.destination === destination && one.rejectsAll)
