@@ -43,7 +43,7 @@ test('it exits with 1 while an event is in flight', async () => {
   const args = ['erase', '--id', id.toUpperCase(), '--reason', 'request 88']
   expect(await run(...args, '--max-seconds', '1')).toMatchObject({
     code: 1,
-    err: expect.stringContaining('1 in flight') as unknown,
+    err: expect.stringContaining('1 event in flight') as unknown,
   })
   await settle('queue', claimed, delivered)
   expect(await json(...args)).toMatchObject({ done: true, events: 1, undelivered: 0 })

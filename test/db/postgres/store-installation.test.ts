@@ -82,7 +82,7 @@ describe('the migrating user', () => {
       /^migrations: could not be applied .*permission denied for database/,
     )
     await api.db.query(`CREATE SCHEMA ${schema}`)
-    await expect(migrate(as, within(schema))).rejects.toThrow(/^migrations: could not be applied .*permission denied for schema/)
+    await expect(migrate(as, within(schema))).rejects.toThrow(/^migrations: could not be applied: permission denied for schema/)
     await expect(migrateInbox(as, within(schema))).rejects.toThrow(/^inbox\.sql: .*schema "s\d+"/)
   })
 })

@@ -125,7 +125,7 @@ test('doctor and status warn that a repair sends discarded events whose receipts
   await rig.act('discard', {})
   await query('DELETE FROM outbox.receipts')
   for (const command of ['doctor', 'status'])
-    expect(await outbox(command)).toMatch(/receipts table.* discarded events[^]*outbox doctor --repair --reason "\.\.\."/)
+    expect(await outbox(command)).toMatch(/receipts table.* delivered or discarded[^]*outbox doctor --repair --reason "\.\.\."/)
 })
 
 const lockRow = "UPDATE outbox.destinations SET failures = 1 WHERE name = 'queue'"
