@@ -66,7 +66,7 @@ const ADVICE = {
   },
   RabbitMQNack: { kind: 'throttling', advice: 'look for a bound queue that is full or has lost its quorum' },
   RabbitMQBlocked: { kind: 'throttling', advice: "clear the broker's memory or disk alarm" },
-  RabbitMQExchangeNotFound: { kind: 'not-found', advice: "declare the exchange, or correct the destination's exchange" },
+  RabbitMQExchangeNotFound: { kind: 'not-found', advice: 'declare the exchange, or correct its name in the configuration' },
   RabbitMQAccessRefused: {
     kind: 'permission',
     advice: "grant the relay's RabbitMQ user write permission on the exchange",

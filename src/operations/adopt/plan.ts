@@ -67,7 +67,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   await requireVersion(context.database, context.schema, 'outbox adopt')
   const table = await findTable(context, request.table)
   if (table === undefined) {
-    const advice = "Check the capitalization, specify it as schema.name, and check this user's privileges on it"
+    const advice = 'Specify the table as schema.name, check its capitalization, and make sure that this user can access it'
     throw new ConfigurationError('--table', `--table: there is no table ${JSON.stringify(request.table)}. ${advice}`)
   }
   const obstacle = table.schema === schema && ownTables.includes(table.name) ? 'belongs to the outbox itself' : table.obstacle
