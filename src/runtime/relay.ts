@@ -55,8 +55,8 @@ export function createRelay(
     )
     const loopAtStart = performance.eventLoopUtilization()
     const opened = await publishers.open(telemetry, account)
-    // With `on-demand`, the missing destinations alarm only clears on an explicit 0. Emit the 0 in the same minute as any count
-    // from `open` so that it can't clear the alarm by mistake.
+    // With `on-demand`, the missing destinations alarm only clears on an explicit 0. Emit the 0 right after `publishers.open`
+    // so that any nonzero count lands in the same minute and takes precedence in the alarm's Maximum statistic.
     if (settings.profile === 'on-demand') telemetry.metric('DestinationsMissing', 0)
     const totals = await relayPass({
       store,

@@ -122,7 +122,7 @@ function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefi
   throw new ConfigurationError('--mark', `${problem}, which would cause the service's INSERT to fail. ${advice}, or omit --mark`)
 }
 
-/** Returns the triggers of this adoption that its record no longer needs. */
+/** Returns the installed triggers that this adoption no longer uses. */
 export function staleTriggers(
   schema: string,
   { state, definition }: AdoptionRecord,

@@ -149,7 +149,7 @@ async function leaveOutFailures(context: AdoptionContext, adoption: Adoption, ro
   const failures: RowProblem[] = []
   const failedFields: EventField[] = []
   let { condition } = rows
-  /** Excludes the rows where `sql` fails from later queries. Returns false if there are too many to find. */
+  /** Finds the rows that cause `sql` to fail so that later queries skip them. Returns false if there are too many to find. */
   const leaveOut = async (flag: string, sql: string): Promise<boolean> => {
     const found = await findFailingRows(context, adoption, { ...rows, condition }, flag, sql)
     if (found === undefined) return true
@@ -170,7 +170,7 @@ async function leaveOutFailures(context: AdoptionContext, adoption: Adoption, ro
 /** The time limit for finding one expression's failing rows, since every attempt rereads the rows. */
 const MAX_SEARCH_MS = 10_000
 
-/** Finds the rows that cause an expression to fail by bisecting. Returns undefined if there are none. */
+/** Uses bisection to find the rows that cause an expression to fail. Returns undefined if there are none. */
 async function findFailingRows(
   context: AdoptionContext,
   { table }: Adoption,

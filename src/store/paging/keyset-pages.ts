@@ -16,7 +16,7 @@ export const QUEUE_PAGE_ROWS = 1_000_000
 /** Maximum number of events for one ordering key or aggregate to read without paging. */
 const MAX_NAMED_EVENTS = 250_000
 
-/** Yields the pages of a table in the order of its key. If the table fits into one page, it yields a single `undefined`. */
+/** Yields the pages of a table in the order of its key. If the table is smaller than a page, it yields a single `undefined`. */
 export async function* tablePages(
   executor: SqlExecutor,
   { table, order, rows }: { readonly table: string; readonly order: KeysetOrder; readonly rows: number },

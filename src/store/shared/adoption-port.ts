@@ -223,9 +223,11 @@ export interface AdoptionEngine {
   readonly secondsAhead: (schema: string, sql: string) => string
   /** The name of the session's time zone. */
   readonly timeZone: string
-  /** These three build `--map` expressions that convert a local time, decode a binary UUID and cast text to bytes. */
+  /** Returns a `--map` expression that converts a local time. */
   readonly fromLocalTime: (sql: string, zone: string) => string
+  /** Returns a `--map` expression that decodes a binary UUID. */
   readonly fromBinaryUuid: (sql: string) => string
+  /** Returns a `--map` expression that casts text to bytes. */
   readonly toBytes: (sql: string) => string
   /** Casts a value to a column's type or collation so that comparisons behave as they do for stored values. */
   readonly asColumn: (column: SourceColumn, sql: string) => string
@@ -239,7 +241,7 @@ export interface AdoptionEngine {
     routine: 'release_held_rows' | 'adopted_event_id' | 'adopted_headers',
     args: readonly string[],
   ) => string
-  /** Converts a key to JSON text. */
+  /** Returns SQL that encodes a key as JSON text. */
   readonly encodeKey: (key: readonly SourceColumn[]) => string
   /** Returns a SQL condition that matches the row with the `encoded` key. */
   readonly matchesKey: (key: readonly SourceColumn[], encoded: string) => string
