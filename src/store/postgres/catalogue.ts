@@ -56,8 +56,7 @@ const catalogueSql = `
   UNION ALL
   SELECT 'small table ' || r.name, ''
   FROM relations r
-  WHERE CASE WHEN r.relkind = 'r' AND r.name IN ('queue', 'receipts', 'passes')
-             THEN pg_relation_size(r.oid) < ${SMALL_TABLE_BYTES} END
+  WHERE CASE WHEN r.relkind = 'r' AND r.name IN ('queue', 'receipts') THEN pg_relation_size(r.oid) < ${SMALL_TABLE_BYTES} END
   UNION ALL
   SELECT 'column ' || r.name || '.' || a.attname,
          replace(replace(replace(format_type(a.atttypid, a.atttypmod), chr(34), ''), ' with time zone', 'tz'),
