@@ -26,6 +26,7 @@ const releases = {
   '0.6.0': load(folder),
   '0.7.0': load(await buildRelease('3fe67de8')),
   '0.8.0': load(await buildRelease('ff4c3231')),
+  '0.9.0': load(await buildRelease('bb471230')),
 }
 const readJson = (file: string): object => JSON.parse(readFileSync(path.join(folder, file), 'utf8')) as object
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
@@ -161,11 +162,17 @@ it.each<[string, Habit, string[]]>([
   expect([...new Set(warningIdsOf(after))].sort()).toEqual(warnings)
 })
 
-it('an app of 0.8.0 keeps its resources and its alarms, and gets no warning', () => {
+/** Omits alarm descriptions, which CloudFormation updates in place. */
+function resourcesOf(stack: Stack, type: string): unknown {
+  const resources = Template.fromStack(stack).findResources(type)
+  return JSON.parse(JSON.stringify(resources, (key, value: unknown) => (key === 'AlarmDescription' ? undefined : value)))
+}
+
+it.each(['0.8.0', '0.9.0'] as const)('an app of %s keeps its resources and its alarms, and gets no warning', (version) => {
   const habit: Habit = (stack, outbox) => outbox.addLagAlarm('bus', new Queue(stack, 'WithoutDeadLetters'))
-  const [before, after] = [shop(releases['0.8.0'], habit), shop(current, habit)]
+  const [before, after] = [shop(releases[version], habit), shop(current, habit)]
   expect(identitiesOf(after)).toEqual(identitiesOf(before))
   for (const type of ['AWS::CloudWatch::Alarm', 'AWS::SQS::QueuePolicy', 'AWS::Events::Rule'])
-    expect(Template.fromStack(after).findResources(type)).toEqual(Template.fromStack(before).findResources(type))
+    expect(resourcesOf(after, type)).toEqual(resourcesOf(before, type))
   expect(warningIdsOf(after)).toEqual([])
 })

@@ -170,7 +170,9 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     ])
     expect(await doctor(schema, operator)).toMatchObject({ ok: false, help: expect.stringContaining('outbox migrate') as string })
 
-    expect(await converge(schema, dataApi)).toMatchObject({ restored: ['index events_key'] })
+    // On MySQL, `passes_kind` is part of the table definition.
+    const restored = ['index events_key', ...(isMysql ? [] : ['index passes_kind'])]
+    expect(await converge(schema, dataApi)).toMatchObject({ restored })
     await write(schema, await memberOf('outbox_writer'))
     expect(await query(`SELECT status FROM ${schema}.status`, operator)).toEqual([{ status: 'pending' }])
     expect(await doctor(schema)).toMatchObject({ ok: true })
