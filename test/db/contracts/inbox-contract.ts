@@ -133,7 +133,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
     })
 
     test('gets an error that says what named consumers and pruning need', async () => {
-      const cure = /inbox_events .*inbox: true.*"outbox migrate --inbox", and grant SELECT and INSERT/
+      const cure = /inbox_events .*inbox: true.*"outbox migrate --inbox" and grant SELECT and INSERT/
       await expect(handles(open({ consumer: 'stock' }), 'a')).rejects.toThrow(cure)
       await migrateInbox(owner, migrateOptions())
       await expect(handles(open({ consumer: 'stock', ownsUnnamedInbox: true }), 'a')).rejects.toThrow(cure)

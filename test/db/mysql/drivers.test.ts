@@ -92,7 +92,10 @@ test.for(['mysql2', 'Drizzle'])("%s: a handler that throws leaves a test's trans
 
 test.for([
   [[{ payload: { name: 'cut \ud83d' } }], 'payload of events[0] contains an unpaired Unicode surrogate'],
-  [[{ payload: { emoji: '\u{1f4e6}[' } }, { payload: {}, headers: { name: '\ud83d' } }], 'headers of events[1] contains half'],
+  [
+    [{ payload: { emoji: '\u{1f4e6}[' } }, { payload: {}, headers: { name: '\ud83d' } }],
+    'headers of events[1] contains an unpaired',
+  ],
   [[{ payload: `${'['.repeat(101)}${']'.repeat(101)}` }], 'payload of events[0] has more than 100 levels'],
   [Array.from({ length: 60 }, () => ({ payload: `["${'x'.repeat(900_000)}"]` })), 'max_allowed_packet of 67108864: write fewer'],
 ] as const)('what only MySQL refuses is named, and the connection stays: %#', async ([events, message]) => {
