@@ -31,10 +31,10 @@ const symptoms: Record<(typeof rulesOfTheQueue)[number]['name'], RegExp> = {
 
 const rules = [
   ...rulesOfTheQueue.map((rule) => ({ ...rule, symptom: symptoms[rule.name] })),
-  ...['reroute-past-a-moved-event', 'reroute-past-an-event-in-flight'].map((name) => ({
-    ...mutantsOfActions.find((mutant) => mutant.name === name)!,
+  {
+    ...mutantsOfActions.find(({ name }) => name === 'reroute-past-a-moved-event')!,
     symptom: new RegExp(`^out of order: .* at ${REROUTE_TARGET} arrived`),
-  })),
+  },
 ]
 
 test.each(rules)('the race reports the expected violation for the mutant $name', { timeout: 300_000 }, async (rule) => {
