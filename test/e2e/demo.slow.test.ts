@@ -59,7 +59,7 @@ describe('the demo', () => {
       // The outage begins by the clock, however slow the machine is: after 3 seconds, and before the count that is due after 4.
       expect(err).toMatch(/backlog\n(.*\n)? +([3-9]|\d\d+) s {2}SQS is down/)
       expect(err).toMatch(/All orders have arrived\. The longest delay was [\d.]+ s/)
-      expect(err).toMatch(/The relay was killed with [1-9]\d* events in flight[^]*Those events arrived/)
+      expect(err).toMatch(/The relay was killed with [1-9]\d* events? in flight[^]*Those events arrived/)
       expect(err).toContain('Nothing was lost')
       expect(err).not.toContain('"level"')
 
