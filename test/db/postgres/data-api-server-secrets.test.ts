@@ -1,6 +1,7 @@
 import pg from 'pg'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { createDataApi, type DataApi } from '../../../src/local/data-api/data-api.js'
+import { createPostgresBackend } from '../../../src/local/data-api/postgres/backend.js'
 import { startEndpoint, type Endpoint } from '../../../src/local/endpoint/endpoint.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { createRemoteSecrets } from '../../../src/local/secrets/remote.js'
@@ -77,4 +78,19 @@ describe('the Data API with the secrets of another Secrets Manager', () => {
   it('rejects an endpoint that is not a URL with a one-line error', () => {
     expect(() => createRemoteSecrets('localhost:4600')).toThrow('secretsEndpoint is "localhost:4600", but must be a URL')
   })
+})
+
+it("reuses an idle connection when the user's connection limit is reached", async () => {
+  const db = await freshDatabase('connection_limit')
+  const { hostname: host, port } = new URL(db.url())
+  const backend = createPostgresBackend({ host, port: Number(port) })
+  onTestFinished(() => backend.close())
+  const owner = await backend.open({ user: 'postgres', password: 'any' }, db.name)
+  await owner.run(backend.bind(`CREATE ROLE ${db.name} LOGIN CONNECTION LIMIT 1`, []))
+  const open = () => backend.open({ user: db.name, password: 'any' }, db.name)
+
+  const first = await open()
+  await expect(open()).rejects.toThrow('too many connections')
+  first.release()
+  await expect.poll(async () => (await open()).id, { timeout: 10_000 }).toBe(first.id)
 })
