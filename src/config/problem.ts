@@ -76,7 +76,8 @@ export function showSetting(setting: string, value: unknown): string {
 }
 
 /** Formats an invalid URL. To hide passwords, redacts everything after the scheme unless it's only a host and port. */
-export function showInvalidUrl(text: string): string {
+export function showInvalidUrl(value: unknown): string {
+  const text = String(value)
   const [scheme = ''] = /^\w+:\/\//.exec(text) ?? []
   return show(/^[\w.-]*(:\d{1,5})?$/.test(text.slice(scheme.length)) ? text : `${scheme}***`)
 }

@@ -16,7 +16,7 @@ export async function createServiceUser(
   secrets: SecretsManager,
   options: unknown,
 ): Promise<string> {
-  const { role, inbox } = checked(serviceUserOptions, options, 'the createUser options')
+  const { role, inbox } = checked(serviceUserOptions, options, 'the options of createUser')
   const secretName = `users/${role}`
   const arn = secretArn(secretName)
   const name = loginName(role, arn)

@@ -15,7 +15,9 @@ describe.each([
     ['Server=127.0.0.1;Pwd=hunter2', '"***"'],
     ['mysql://127.0.0.1:3306', '"mysql://127.0.0.1:3306"'],
     ['localhost:4600', '"localhost:4600"'],
+    [new URL('postgres://app:hunter2@127.0.0.1'), '"postgres://***"'],
+    [3306, '"3306"'],
   ])('reports %s as %s', (value, shown) => {
-    expect(() => open(value)).toThrow(`${option} is ${shown}, but must `)
+    expect(() => open(value as string)).toThrow(`${option} is ${shown}, but must `)
   })
 })
