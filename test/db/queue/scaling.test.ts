@@ -113,7 +113,8 @@ test.runIf(isPostgres)(
 )
 
 test.runIf(isPostgres)('an Aurora reader is reported as a standby but the writer is not', async () => {
-  await rig.query(`CREATE OR REPLACE FUNCTION outbox.aurora_replica_status()
+  await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
+  await rig.query(`CREATE FUNCTION outbox.aurora_replica_status()
       RETURNS TABLE (server_id text, session_id text, feedback_xmin text)
       LANGUAGE sql AS $$ VALUES ('writer', 'MASTER_SESSION_ID', '3'), ('reader', 'id', '3') $$`)
 
