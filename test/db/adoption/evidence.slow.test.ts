@@ -64,7 +64,7 @@ it.each<[string, string, string[], 'mapped' | 'not mapped', string | null]>([
   ['available_at', instant, ["'2037-01-01'"], 'mapped', 'without their ordering key'],
   ['available_at', `${time} DEFAULT '9999-12-31'`, [], 'not mapped', 'would never be sent'],
   ['created_at', instant, ["'2037-01-01'"], 'mapped', 'is in the future'],
-])('%s %s with the values %j is %s', async (field, definition, values, outcome, warning) => {
+])('the %s column, defined as "%s" and containing %j, is %s', async (field, definition, values, outcome, warning) => {
   await createTable(field, definition, values)
   const { fields, warnings } = await plan()
 

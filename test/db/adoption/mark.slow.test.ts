@@ -250,7 +250,7 @@ it("backfills rows missed by a dropped trigger even if an earlier row couldn't b
 it.each([
   ['a crash before the commit', 'direct', false, new Error('crash')],
   ['a crash after the commit', 'direct', true, new Error('crash')],
-  ['a lost reply to the commit', 'data-api', true, new SqlError('ambiguous', 'lost', { errorName: 'TimeoutError' })],
+  ['a lost response to the commit', 'data-api', true, new SqlError('ambiguous', 'lost', { errorName: 'TimeoutError' })],
 ] as const)(
   'sends each row once and in order after %s of a row that cannot be marked',
   async (_, through, shouldCommit, error) => {
@@ -498,31 +498,55 @@ it('only warns about an unsafe mark that an earlier release accepted', async () 
 })
 
 it.skipIf(isMysql).each([
-  ['CREATE UNIQUE INDEX ON box (k) WHERE sent_at IS NULL', [true, true]],
-  ['CREATE UNIQUE INDEX ON box (k) INCLUDE (sent_at) WHERE false', [true, true]],
-  ['CREATE RULE tell AS ON UPDATE TO box DO ALSO NOTIFY changed', [true, true]],
-  ["ALTER TABLE box ADD CHECK (sent_at IS NULL OR k <> '$outbox$')", [false, false]],
-  ['ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON box USING (sent_at IS NULL)', [false, false]],
   [
+    'applies it despite a unique index on pending rows',
+    'CREATE UNIQUE INDEX ON box (k) WHERE sent_at IS NULL',
+    [true, true],
+  ],
+  [
+    'applies it despite a unique index with the column in INCLUDE',
+    'CREATE UNIQUE INDEX ON box (k) INCLUDE (sent_at) WHERE false',
+    [true, true],
+  ],
+  [
+    'applies it despite a rule that sends a notification',
+    'CREATE RULE tell AS ON UPDATE TO box DO ALSO NOTIFY changed',
+    [true, true],
+  ],
+  [
+    'skips rows that would violate a CHECK constraint containing a dollar quote',
+    "ALTER TABLE box ADD CHECK (sent_at IS NULL OR k <> '$outbox$')",
+    [false, false],
+  ],
+  [
+    'skips rows that a row-level security policy would reject',
+    'ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON box USING (sent_at IS NULL)',
+    [false, false],
+  ],
+  [
+    "applies it despite another role's row-level security policy",
     `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box USING (true);
      CREATE POLICY poller ON box TO pg_monitor USING (sent_at IS NULL)`,
     [true, true],
   ],
   [
+    'skips rows that a row-level security policy would hide',
     'ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON box USING (sent_at IS NULL) WITH CHECK (true)',
     [false, false],
   ],
   [
+    'applies it if one of two permissive policies allows it',
     `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box TO $service USING (k IS NOT NULL);
      CREATE POLICY pending ON box FOR SELECT USING (sent_at IS NULL)`,
     [true, true],
   ],
   [
+    'skips rows that a restrictive INSERT policy would reject',
     `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box USING (true);
      CREATE POLICY pending ON box AS RESTRICTIVE FOR INSERT WITH CHECK (sent_at IS NULL)`,
     [false, false],
   ],
-])('accepts a mark after %s', async (sql, marked) => {
+])('accepts a mark and %s', async (_, sql, marked) => {
   await rig.createTable(columns)
   await admin.script(sql.replace('$service', rig.user))
 
@@ -564,17 +588,18 @@ it.skipIf(isMysql).each([
   })
 })
 
-it
-  .skipIf(isMysql)
-  .each([
-    { keys: ['box (k)', 'box_1a (k, sent_at)'] },
-    { keys: ['box_1 (k)', 'box_1a (k, sent_at)'] },
-    { keys: ['box_1a (k)', 'box_1a (k, sent_at)', 'box_2 (k)', 'box_2 (k, sent_at)'] },
-  ])('relies on a unique key to rule out conflicts in its partition and subpartitions: $keys', async ({ keys }) => {
-  await createPartitions(keys)
-  await rig.adopt({ mark: 'sent_at = now()' })
-  expect(await write('a', 'b')).toEqual([true, true])
-})
+it.skipIf(isMysql).each([
+  { location: 'the root table', keys: ['box (k)', 'box_1a (k, sent_at)'] },
+  { location: 'the parent partition', keys: ['box_1 (k)', 'box_1a (k, sent_at)'] },
+  { location: 'each leaf partition', keys: ['box_1a (k)', 'box_1a (k, sent_at)', 'box_2 (k)', 'box_2 (k, sent_at)'] },
+])(
+  'relies on a unique key to rule out conflicts in its partition and subpartitions (key on $location)',
+  async ({ keys }) => {
+    await createPartitions(keys)
+    await rig.adopt({ mark: 'sent_at = now()' })
+    expect(await write('a', 'b')).toEqual([true, true])
+  },
+)
 
 it.skipIf(isMysql)('respects a NOT NULL constraint that exists only on a partition', async () => {
   await admin.script(`CREATE TABLE box (id serial PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);

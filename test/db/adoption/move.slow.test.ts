@@ -195,7 +195,7 @@ it.each([
   ['pending', 'id', buildInsert('id', uuid(2))],
   ['pending', 'lock', `UPDATE box SET payload = '[]' WHERE id = '${uuid(2)}'`],
   ['held', 'ordering key', buildInsert('ordering_key', 'b')],
-])("backs off if a service holds a %s row's %s", async (kind, subject, lockingSql) => {
+])("backs off during a backfill if a service's transaction holds a %s row's %s", async (kind, subject, lockingSql) => {
   await admin.query('CREATE TABLE box (id char(36) PRIMARY KEY, event_type text, k text, payload text, sent boolean)')
   const insert = () =>
     admin.query(`INSERT INTO box VALUES ('${uuid(1)}', 'A', 'a', '{}', false), ('${uuid(2)}', 'A', 'b', '{}', false)`)

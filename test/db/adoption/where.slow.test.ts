@@ -10,7 +10,7 @@ const write = (...keys: string[]) =>
   admin.query(`INSERT INTO box (event_type, payload, k) VALUES ${keys.map((k) => `('A', '{}', '${k}')`).join()}`)
 const fallibleCondition = `CAST(k AS ${on('integer', 'SIGNED')}) = 1`
 
-describe('changing the condition', () => {
+describe('the --where condition', () => {
   const options = ['--pending', 'NOT sent', '--mark', 'sent = true']
 
   /** Adopts a table with rows a, b and c, adds a condition for a using a script, and writes the three rows again. */
@@ -45,7 +45,7 @@ describe('changing the condition', () => {
   })
 })
 
-describe('validating the condition', () => {
+describe('validating the --where condition', () => {
   it('rejects a column that has no value until the row is stored', async () => {
     await rig.createTable('event_type text, payload text, size int GENERATED ALWAYS AS (length(payload)) STORED')
     await expect(rig.adopt({ where: 'size > 1' })).rejects.toThrow(/--where reads size.*length/)
@@ -101,7 +101,7 @@ describe('validating the condition', () => {
   })
 })
 
-describe('a condition that fails for some rows', () => {
+describe('a --where condition that fails for some rows', () => {
   it('is rejected if it fails for a pending row', async () => {
     await rig.createTable()
     await write('x', '1', '2')
@@ -140,7 +140,7 @@ describe('a condition that fails for some rows', () => {
   })
 
   it.each([
-    ['the listing', 'ROW_NUMBER'],
+    ['the pending rows are listed', 'ROW_NUMBER'],
     ['the first batch', 'THEN NULL ELSE 1'],
   ])("doesn't stop the backfill if it fails for rows written before %s", async (_, statement) => {
     await rig.createTable()

@@ -80,11 +80,11 @@ export function describeDatabase(name: string, { database, dropReply }: Database
     })
 
     test.each([
-      ['a duplicate', 'INSERT INTO ledger (id, note) VALUES (1, :value), (2, :value)', /23\d{3}/],
+      ['a duplicate key', 'INSERT INTO ledger (id, note) VALUES (1, :value), (2, :value)', /23\d{3}/],
       ['a missing table', 'SELECT :value FROM nowhere', /migrate database/],
       ['a missing parameter', 'SELECT :value, :absent', /absent/],
       ['a second statement', 'SELECT :value; SELECT 2', /42\d{3}|Multistatements/],
-    ])('reports %s as permanent, without the values', async (_case, sql, message) => {
+    ])('reports %s as a permanent error without revealing parameter values', async (_case, sql, message) => {
       const error = await captureSqlError(run(database, sql, { value: 's3cret' }))
       expect(error.kind).toBe('permanent')
       expect(error.message).toMatch(message)

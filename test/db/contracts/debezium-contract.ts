@@ -90,7 +90,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       { format: 'raw', contentType: 'application/vnd.shop+json' },
       { ownHeaders: false },
       { tombstones: true },
-    ] as const)('leaves all events of a destination with %j to the relay', async (options) => {
+    ] as const)('leaves all events of a destination with the options %j to the relay', async (options) => {
       await rig.deploy({ cdc: { ...cdc, ...options }, plain: { ...cdc, topic: 'plain' } })
       const written = await rig.write('Made', 'k', 2)
 
@@ -237,16 +237,16 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual(resumed)
     })
 
-    it.each(['[]', '[{"name": "cdc", "target": "queue"}]'])(
-      'stops when release 0.1.0 deploys %s',
-      async (destinations) => {
-        const configure = rig.engine === 'mysql' ? `CALL outbox.${mysqlRoutines.configure}` : 'SELECT outbox.configure'
-        await rig.query(`${configure}($1, '[]')`, [destinations])
-        await rig.write('Made', null, 1, { destination: 'cdc' })
+    it.each([
+      ['no destinations', '[]'],
+      ['a queue with the same destination name', '[{"name": "cdc", "target": "queue"}]'],
+    ])('stops handing over events when release 0.1.0 deploys %s', async (_, destinations) => {
+      const configure = rig.engine === 'mysql' ? `CALL outbox.${mysqlRoutines.configure}` : 'SELECT outbox.configure'
+      await rig.query(`${configure}($1, '[]')`, [destinations])
+      await rig.write('Made', null, 1, { destination: 'cdc' })
 
-        expect(await takeFeedIds()).toEqual([])
-      },
-    )
+      expect(await takeFeedIds()).toEqual([])
+    })
 
     it('is left untouched until the last Debezium destination is removed', async () => {
       const sql = `SELECT 1 FROM information_schema.triggers WHERE trigger_schema = 'outbox' AND trigger_name = 'hand_over'`

@@ -77,7 +77,7 @@ export const mysql2RowOptions: Readonly<Record<string, object>> = {
   rowsAsArray: { rowsAsArray: true },
   nestTables: { nestTables: true },
   'nestTables with a separator': { nestTables: '_' },
-  'typeCast off': { typeCast: false },
+  'typeCast disabled': { typeCast: false },
   'a typeCast that returns text': { typeCast: (field: { string(encoding: string): unknown }) => field.string('utf8') },
   bigNumberStrings: { supportBigNumbers: true, bigNumberStrings: true },
   namedPlaceholders: { namedPlaceholders: true },

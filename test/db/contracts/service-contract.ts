@@ -119,14 +119,23 @@ export function describeDataApiService(
     })
 
     test.runIf(!isMysql).for([
-      ['INSERT INTO orders VALUES (1), (2) RETURNING id', 2],
+      ['counts the rows of an INSERT with RETURNING', 'INSERT INTO orders VALUES (1), (2) RETURNING id', 2],
       [
+        'counts the rows of an INSERT after a CTE with quoted parentheses',
         "/* ( */ WITH n AS (SELECT 1 AS id, ')' AS a, $x$)$x$ AS b) insert INTO orders SELECT id FROM n returning id",
         1,
       ],
-      ['WITH written AS (INSERT INTO orders VALUES (1) RETURNING id) SELECT id FROM written', 0],
-      ["WITH n AS (SELECT 1) SELECT 'update orders returning id' AS text FROM n -- update returning", 0],
-    ] as const)('%s updates %i rows', async ([sql, updatedRows]) => {
+      [
+        'is 0 for a SELECT whose CTE inserts a row',
+        'WITH written AS (INSERT INTO orders VALUES (1) RETURNING id) SELECT id FROM written',
+        0,
+      ],
+      [
+        'is 0 for a SELECT that mentions UPDATE in a string and a comment',
+        "WITH n AS (SELECT 1) SELECT 'update orders returning id' AS text FROM n -- update returning",
+        0,
+      ],
+    ] as const)('updatedRows %s', async ([, sql, updatedRows]) => {
       const result = await database.transaction((tx) => tx.execute(sql))
       expect(result.updatedRows).toBe(updatedRows)
     })
@@ -137,10 +146,10 @@ export function describeDataApiService(
       : "RAISE 'canceling statement due to statement timeout' USING ERRCODE = '57014'"
     test.for([
       ['a timeout', timeout, ''],
-      ['a deadlock', deadlock, '-- UPDATE\n'],
-      ['a deadlock', deadlock, isMysql ? '/* /* */ ' : '/* /* */ SELECT */ '],
+      ['a deadlock (call preceded by a line comment)', deadlock, '-- UPDATE\n'],
+      ['a deadlock (call preceded by a nested comment)', deadlock, isMysql ? '/* /* */ ' : '/* /* */ SELECT */ '],
     ] as const)(
-      "a procedure isn't retried if it committed part of its work before %s (%#)",
+      "a procedure isn't retried if it committed part of its work before %s",
       async ([, failure, comment]) => {
         const schemaPrefix = isMysql ? `${api.database}.` : ''
         const body = `BEGIN INSERT INTO ${schemaPrefix}orders SELECT count(*) FROM ${schemaPrefix}orders; COMMIT; ${failure}; END`
@@ -164,10 +173,23 @@ export function describeDataApiService(
     )
 
     test.for([
-      { sql: `/* call */ ${insertOrderSql(1)}`, repeatable: false, message: 'deadlock detected; SQLState: 40001' },
-      { sql: isMysql ? 'DO 1' : "DO 'BEGIN END'", repeatable: true, message: 'deadlock detected; SQLState: 40001' },
-      { sql: isMysql ? 'DO 1' : "DO 'BEGIN END'", repeatable: false, message: 'too many connections; SQLState: 53300' },
-    ])('$sql with repeatable $repeatable is sent again after $message', async ({ message, ...statement }) => {
+      [
+        'an INSERT with "call" in a comment is retried after a deadlock',
+        { sql: `/* call */ ${insertOrderSql(1)}`, repeatable: false, message: 'deadlock detected; SQLState: 40001' },
+      ],
+      [
+        'a repeatable DO statement is retried after a deadlock',
+        { sql: isMysql ? 'DO 1' : "DO 'BEGIN END'", repeatable: true, message: 'deadlock detected; SQLState: 40001' },
+      ],
+      [
+        'a non-repeatable DO statement is retried after a "too many connections" error',
+        {
+          sql: isMysql ? 'DO 1' : "DO 'BEGIN END'",
+          repeatable: false,
+          message: 'too many connections; SQLState: 53300',
+        },
+      ],
+    ] as const)('%s', async ([, { message, ...statement }]) => {
       api.requests.length = 0
       api.inject({ match: statement.sql, fault: { kind: 'error', name: 'DatabaseErrorException', message } })
       await database.execute(statement)

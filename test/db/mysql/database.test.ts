@@ -10,7 +10,7 @@ const url = changeUrl(inject('mysqlUrl'), { pathname: api.database })
 
 describeDatabase('The Data API on MySQL', throughDataApi(api))
 describeDatabase('mysql2', await directly(url))
-describeDirectConnections('The pool of mysql2', url)
+describeDirectConnections('The mysql2 connection pool', url)
 
 test.each(['NO_BACKSLASH_ESCAPES', 'ANSI'])('parameters are escaped correctly in the %s SQL mode', async (mode) => {
   const database = openForTest(url)
@@ -26,15 +26,15 @@ test('a syntax error does not quote the values that follow it', async () => {
   expect(inspect(error)).not.toContain('s3cret')
 })
 
-test.each(['SELECT 1', 'SELEC 1'])(
-  "session settings don't leak from a transaction that is rolled back after %s",
-  async (sql) => {
-    const database = openForTest(url)
-    const transaction = await database.begin()
-    await run(transaction, 'SET SESSION lock_wait_timeout = 2')
-    await run(transaction, sql).catch(() => undefined)
-    await transaction.rollback()
+test.each([
+  ['a successful statement', 'SELECT 1'],
+  ['a syntax error', 'SELEC 1'],
+])("session settings don't leak from a transaction that is rolled back after %s", async (_, sql) => {
+  const database = openForTest(url)
+  const transaction = await database.begin()
+  await run(transaction, 'SET SESSION lock_wait_timeout = 2')
+  await run(transaction, sql).catch(() => undefined)
+  await transaction.rollback()
 
-    expect(await run(database, 'SELECT @@lock_wait_timeout = 2 AS leaked')).toEqual([{ leaked: 0n }])
-  },
-)
+  expect(await run(database, 'SELECT @@lock_wait_timeout = 2 AS leaked')).toEqual([{ leaked: 0n }])
+})

@@ -99,19 +99,29 @@ test.for(['mysql2', 'Drizzle'])("%s: a handler that throws leaves a test's trans
 })
 
 test.for([
-  [[{ payload: { name: 'cut \ud83d' } }], 'payload of events[0] contains an unpaired Unicode surrogate'],
   [
+    'an unpaired surrogate in the payload',
+    [{ payload: { name: 'cut \ud83d' } }],
+    'payload of events[0] contains an unpaired Unicode surrogate',
+  ],
+  [
+    'an unpaired surrogate in the headers',
     [{ payload: { emoji: '\u{1f4e6}[' } }, { payload: {}, headers: { name: '\ud83d' } }],
     'headers of events[1] contains an unpaired',
   ],
-  [[{ payload: `${'['.repeat(101)}${']'.repeat(101)}` }], 'payload of events[0] has more than 100 levels'],
   [
+    'a payload nested 101 levels deep',
+    [{ payload: `${'['.repeat(101)}${']'.repeat(101)}` }],
+    'payload of events[0] has more than 100 levels',
+  ],
+  [
+    'a batch that exceeds max_allowed_packet',
     Array.from({ length: 60 }, () => ({ payload: `["${'x'.repeat(900_000)}"]` })),
     'max_allowed_packet of 67108864: write fewer',
   ],
 ] as const)(
-  'an event that only MySQL rejects gets a specific error without closing the connection: %#',
-  async ([events, message]) => {
+  'an event that only MySQL rejects gets a specific error without closing the connection: %s',
+  async ([, events, message]) => {
     await mysql2Driver(pool).transaction(async (tx) => {
       const written = onMysql2.createOutbox().write(
         tx,

@@ -41,7 +41,7 @@ test.each([
   ['mode up', 'held'],
   ['mode up', 'lost'],
   ['mode paused', 'lost'],
-])('the ID "%s" is not mistaken for a marker when its lease is %s', async (id, lease) => {
+])('the ID "%s" is not mistaken for an internal status marker when its lease is %s', async (id, lease) => {
   await rig.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'E', '{}')`, [id])
   const written = [id, ...(await rig.write('E'))]
   const events = await rig.claim('a')

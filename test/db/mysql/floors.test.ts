@@ -48,7 +48,7 @@ beforeEach(async () => {
 })
 afterEach(() => other.query('ROLLBACK'))
 
-describe("a queue's floor", () => {
+describe("when searches skip a queue's dead rows by starting at a floor", () => {
   let lateIds: string[]
   beforeEach(async () => {
     await setFloor()
@@ -68,7 +68,7 @@ describe("a queue's floor", () => {
     expect(ids(await claim('a'))).toEqual(lateIds)
   })
 
-  test("a late commit is found by a pass's final claim", async () => {
+  test("a late commit is found by a run's final claim", async () => {
     expect(ids(await claim('a', { suspects: 'all' }))).toEqual(lateIds)
   })
 
@@ -90,7 +90,7 @@ describe("a queue's floor", () => {
   })
 })
 
-test('a parked event that is older than the floor is claimed as soon as it is the head', async () => {
+test('a parked event that is older than the floor is claimed as soon as it is first in its key', async () => {
   const written = await write('A', 'k', 3)
   const head = await claim('a', { maxRows: 1 })
 
@@ -101,7 +101,7 @@ test('a parked event that is older than the floor is claimed as soon as it is th
   await deliver(written.slice(1))
 })
 
-describe("a key's floor", () => {
+describe("when searches skip a key's dead rows by starting at a floor", () => {
   beforeEach(setFloor)
 
   test('an event that an operator reroutes to its old position is not overtaken within its key', async () => {

@@ -16,7 +16,7 @@ async function deliverOne(): Promise<bigint> {
   return (await drain(rig))[0]!.seq
 }
 
-describe("the queue's counter", () => {
+describe("the queue's AUTO_INCREMENT counter", () => {
   const cacheCounter = async () => {
     await rig.query('ANALYZE TABLE outbox.queue')
     await rig.query(

@@ -27,18 +27,18 @@ test("a rollback to a savepoint doesn't block other writers under READ COMMITTED
   expect(await sqlStateOf(writeEvents(bystander, unrelatedEvents('order')))).toBe('ok')
 })
 
-test.each([[['k1', 'k2']], [collidingKeys]])(
-  'the writer locks %j in a consistent order regardless of input order',
-  async (keys) => {
-    const events = keys.map((orderingKey) => ({ orderingKey }))
-    await writeEvents(a, events)
-    await writeEvents(a, [...events].reverse())
-    const order = await rig.query('SELECT ordering_key FROM outbox.queue ORDER BY seq')
+test.each([
+  ['ordinary keys', ['k1', 'k2']],
+  ['keys whose hashes collide', collidingKeys],
+])('the writer locks %s in a consistent order regardless of input order', async (_, keys) => {
+  const events = keys.map((orderingKey) => ({ orderingKey }))
+  await writeEvents(a, events)
+  await writeEvents(a, [...events].reverse())
+  const order = await rig.query('SELECT ordering_key FROM outbox.queue ORDER BY seq')
 
-    expect(order).toHaveLength(4)
-    expect(order.slice(2)).toEqual(order.slice(0, 2))
-  },
-)
+  expect(order).toHaveLength(4)
+  expect(order.slice(2)).toEqual(order.slice(0, 2))
+})
 
 test('two writers with the same keys in opposite order do not deadlock', async () => {
   const events = Array.from({ length: 40 }, (_, n) => ({ orderingKey: `k${n}` }))

@@ -22,13 +22,13 @@ const skipDelays = async () => {
 
 /** A destination can reject an event by failing either its entry or the whole request. */
 const rejections: readonly (readonly [string, Script])[] = [
-  ['its entry is refused', perEntry(({ eventType }) => (eventType === 'Bad' ? buildRejection('unclear') : undefined))],
+  ['its batch entry fails', perEntry(({ eventType }) => (eventType === 'Bad' ? buildRejection('unclear') : undefined))],
   [
-    'its entry is never mentioned',
+    'the response omits its batch entry',
     perEntry(({ eventType }) => (eventType === 'Bad' ? { kind: 'missing' } : undefined)),
   ],
   [
-    'each request with it fails whole',
+    'every request that contains it fails',
     (events, request) =>
       events.some(({ eventType }) => eventType === 'Bad') ? fault('InternalFailure') : acceptAll(events, request),
   ],

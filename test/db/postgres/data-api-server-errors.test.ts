@@ -48,12 +48,12 @@ describe("the local Data API's validation", () => {
   })
 
   it.each([
-    ['/Execute', { headers: {} }, 403, 'MissingAuthenticationTokenException'],
-    ['/Execute', { body: '{"sql":' }, 400, 'SerializationException'],
-    ['/Execute', { method: 'PUT' }, 404, 'UnknownOperationException'],
-    ['/Nothing', {}, 404, 'UnknownOperationException'],
-    ['/constructor', {}, 404, 'UnknownOperationException'],
-  ])('rejects %s with %j', async (path, init, status, name) => {
+    ['a request without authentication', '/Execute', { headers: {} }, 403, 'MissingAuthenticationTokenException'],
+    ['a malformed JSON body', '/Execute', { body: '{"sql":' }, 400, 'SerializationException'],
+    ['a PUT request', '/Execute', { method: 'PUT' }, 404, 'UnknownOperationException'],
+    ['an unknown operation', '/Nothing', {}, 404, 'UnknownOperationException'],
+    ['an operation named after a property of Object.prototype', '/constructor', {}, 404, 'UnknownOperationException'],
+  ])('rejects %s', async (_, path, init, status, name) => {
     const response = await request(path, init)
     expect([response.status, response.headers.get('x-amzn-errortype')?.split(':')[0]]).toEqual([status, name])
   })

@@ -17,7 +17,7 @@ describe('parameter types of the local Data API', () => {
     [{ doubleValue: 1.5 }, 'double precision'],
     [{ blobValue: Buffer.from('x') }, 'bytea'],
   ]
-  it.each(types)('%j is a PostgreSQL %s', async (field, type) => {
+  it.each(types)('the parameter %j has the PostgreSQL type %s', async (field, type) => {
     const result = await value('SELECT pg_typeof(:p)::text', { parameters: [parameter('p', field)] })
     expect(result).toEqual({ stringValue: type })
   })
@@ -29,7 +29,7 @@ describe('parameter types of the local Data API', () => {
     ['TIME', 'time without time zone', '10:00:00.123'],
     ['TIMESTAMP', 'timestamp without time zone', '2026-11-29 10:00:00.123'],
     ['UUID', 'uuid', ID],
-  ] as const)('the hint %s makes a string a PostgreSQL %s', async (hint, type, text) => {
+  ] as const)('the %s type hint gives a string the PostgreSQL type %s', async (hint, type, text) => {
     const parameters = [parameter('p', { stringValue: text }, hint)]
     expect(await value('SELECT pg_typeof(:p)::text', { parameters })).toEqual({ stringValue: type })
   })
@@ -50,7 +50,7 @@ describe('parameter types of the local Data API', () => {
     expect(await value('SELECT count(*) FROM typed')).toEqual({ longValue: 3 })
   })
 
-  it.each(['at', 'body', 'number'])('a string is not converted to the type of the column %s', async (column) => {
+  it.each(['at', 'body', 'number'])('a string is not converted to the type of the "%s" column', async (column) => {
     const parameters = [parameter('p', { stringValue: '1' })]
     expect(await getSqlState(execute(`INSERT INTO typed (${column}) VALUES (:p)`, { parameters }))).toBe('42804')
   })
@@ -236,7 +236,7 @@ describe('results of the local Data API', () => {
     'ROW(1, 2)',
     `ARRAY['${ID}'::uuid]`,
     'pg_sleep(0)',
-  ])('reject the unsupported type %s', async (expression) => {
+  ])('are rejected if they have an unsupported type, as in SELECT %s', async (expression) => {
     expect(await failure(execute(`SELECT ${expression}`))).toMatchObject({
       name: 'UnsupportedResultException',
       status: 400,

@@ -12,7 +12,7 @@ await api.db.query(`ALTER DATABASE ${api.database} SET deadlock_timeout = '20ms'
 
 describeDatabase('The Data API on PostgreSQL', throughDataApi(api))
 describeDatabase('pg', await directly(api.pgUrl))
-describeDirectConnections('The pool of pg', api.pgUrl)
+describeDirectConnections('The pg connection pool', api.pgUrl)
 
 test("a service's type parsers and PG* variables do not affect the outbox's connections", async () => {
   const { INT8 } = pg.types.builtins

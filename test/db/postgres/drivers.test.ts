@@ -154,8 +154,8 @@ const postgresJsDriver = (sql: postgres.Sql): DriverUnderTest<postgres.Transacti
 })
 const postgresJs = connectPostgresJs()
 const postgresJsOptions = {
-  'the transform camel': { transform: postgres.camel },
-  'the transform pascal': { transform: postgres.pascal },
+  'the camelCase transform': { transform: postgres.camel },
+  'the PascalCase transform': { transform: postgres.pascal },
   'bigint as BigInt': { types: { bigint: postgres.BigInt } },
 }
 describeDriver('postgres.js', server.db, postgresJsDriver(postgresJs), {
@@ -173,7 +173,7 @@ describeDriver('Drizzle with pg', server.db, onDrizzle(pool), {
 })
 describeDriver('Drizzle with postgres.js', server.db, drizzleDriver(drizzleOnPostgresJs(connectPostgresJs())), {
   rowOptions: {
-    'the transform pascal': drizzleDriver(drizzleOnPostgresJs(connectPostgresJs({ transform: postgres.pascal }))),
+    'the PascalCase transform': drizzleDriver(drizzleOnPostgresJs(connectPostgresJs({ transform: postgres.pascal }))),
   },
 })
 

@@ -16,7 +16,7 @@ test.each([
   ['headers that are not JSON', 'payload, headers', `'{}', '{'`, '22P02'],
   ['headers over 8 kB', 'payload, headers', `'{}', json_build_object('h', repeat('x', 8190))`, '23514'],
   ['an empty ordering key', 'payload, ordering_key', `'{}', ''`, '23514'],
-  ['a created_at of infinity, which no claim could return', 'payload, created_at', `'{}', 'infinity'`, '23514'],
+  ['a created_at of infinity', 'payload, created_at', `'{}', 'infinity'`, '23514'],
 ])('an INSERT with %s is rejected', async (_, columns, values, sqlState) => {
   expect(
     await captureSqlState(session.query(`INSERT INTO outbox.events (event_type, ${columns}) VALUES ('t', ${values})`)),

@@ -121,13 +121,16 @@ describe('a service that writes plain SQL', () => {
 
 /** roles.test.ts covers table and function privileges. */
 test.each([
-  ['get more than the id back', `INSERT INTO outbox.events (event_type, payload) VALUES ('A', '1') RETURNING payload`],
-  ['read by a condition', `SELECT id FROM outbox.events WHERE payload LIKE '%another%'`],
+  [
+    'read a payload using RETURNING',
+    `INSERT INTO outbox.events (event_type, payload) VALUES ('A', '1') RETURNING payload`,
+  ],
+  ['filter events by payload', `SELECT id FROM outbox.events WHERE payload LIKE '%another%'`],
   ['lock rows', 'SELECT id FROM outbox.events FOR UPDATE'],
-  ['lock the table against others', 'DO $$ BEGIN LOCK TABLE outbox.events IN ACCESS EXCLUSIVE MODE; END $$'],
-  ['turn the trigger off', 'ALTER TABLE outbox.events DISABLE TRIGGER enqueue'],
-  ['make a table in the schema', 'CREATE TABLE outbox.mine (id integer)'],
-  ['become the relay', 'SET ROLE outbox_relay'],
+  ['lock the table exclusively', 'DO $$ BEGIN LOCK TABLE outbox.events IN ACCESS EXCLUSIVE MODE; END $$'],
+  ['disable the trigger', 'ALTER TABLE outbox.events DISABLE TRIGGER enqueue'],
+  ['create a table in the schema', 'CREATE TABLE outbox.mine (id integer)'],
+  ['switch to the outbox_relay role', 'SET ROLE outbox_relay'],
 ])("a user with only outbox_writer can't %s", async (_what, sql) => {
   expect(await captureSqlState(service.query(sql))).toBe('42501')
 })

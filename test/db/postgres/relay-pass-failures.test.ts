@@ -137,8 +137,8 @@ describe('while a destination is called', () => {
   })
 })
 
-describe('the end of a relay pass', () => {
-  it('a pass waits for in-flight requests and releases its unsent events', async () => {
+describe('the end of a relay run', () => {
+  it('a run waits for in-flight requests and releases its unsent events', async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
     queue.script = script
@@ -163,7 +163,7 @@ describe('the end of a relay pass', () => {
     expect(await rig.status(`status = 'pending' AND attempts = 0`)).toHaveLength(80)
   })
 
-  it('a database error fails the pass after its requests finish, without losing events', async () => {
+  it('a database error fails the run after its requests finish, without losing events', async () => {
     const queue = new ScriptedPublisher()
     await write(30)
     rig.api.inject({

@@ -20,7 +20,7 @@ const getEventNumber = (event: OutboundEvent) => (JSON.parse(event.payload) as {
 const write = (count: number, key = 'NULL', destination = 'NULL') =>
   rig.write(`SELECT 'Made', '{"i": ' || i || '}', ${key}, ${destination} FROM generate_series(1, ${count}) i`)
 
-describe('a relay pass', () => {
+describe('a relay run', () => {
   it('delivers every committed event unchanged and records a receipt with its message ID (1)', async () => {
     const queue = new ScriptedPublisher()
     await rig.write(
@@ -241,9 +241,9 @@ describe('large payloads', () => {
   })
 
   it.each([
-    ['before its claim', '{}', rig.store],
+    ['before it was claimed', '{}', rig.store],
     [
-      'between its claim and the fetching of its payload',
+      'after it was claimed but before its payload was fetched',
       `["' || repeat('x', 60000) || '"]`,
       { ...rig.store, readPayload: () => Promise.resolve(null) },
     ],
@@ -261,7 +261,7 @@ describe('large payloads', () => {
   })
 })
 
-describe('the loop of a relay pass', () => {
+describe('the loop of a relay run', () => {
   it('keeps claiming while it publishes and settles events in batches', async () => {
     const queue = new ScriptedPublisher()
     await write(400)

@@ -100,12 +100,15 @@ describe('a statement', () => {
     ['42P01', 'permanent', 'SELECT * FROM nowhere'],
     ['22P02', 'permanent', `SELECT CAST('s3cret' AS uuid)`],
     ['42601', 'permanent', 'SELEC 1'],
-  ])('classifies %s as %s, with a one-line message that contains no value', async (sqlState, kind, sql) => {
-    const error = await database.execute(read(sql)).catch((reason: unknown) => reason as Error)
-    expect(error).toMatchObject({ code: 'Sql', kind, sqlState })
-    expect((error as Error).message).toMatch(new RegExp(`^DatabaseErrorException ${sqlState}: [^\\n]+$`))
-    expect((error as Error).message).not.toContain('s3cret')
-  })
+  ])(
+    'that fails with SQLSTATE %s gets a %s error with a one-line message that contains no value',
+    async (sqlState, kind, sql) => {
+      const error = await database.execute(read(sql)).catch((reason: unknown) => reason as Error)
+      expect(error).toMatchObject({ code: 'Sql', kind, sqlState })
+      expect((error as Error).message).toMatch(new RegExp(`^DatabaseErrorException ${sqlState}: [^\\n]+$`))
+      expect((error as Error).message).not.toContain('s3cret')
+    },
+  )
 
   test('is classified as oversize if its response is too large', async () => {
     await expect(database.execute(read(`SELECT repeat('x', 70000) AS x`))).rejects.toMatchObject({ kind: 'oversize' })

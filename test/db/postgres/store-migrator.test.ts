@@ -163,16 +163,16 @@ describe('an unknown schema', () => {
 
   test.each([
     [
-      'a record of migrations with checksums, and a table of its own named events',
+      'unrelated tables named migrations and events',
       [
         'CREATE TABLE migrations (name text PRIMARY KEY, version integer, checksum text, applied_at timestamptz)',
         'CREATE TABLE events (id integer)',
       ],
       'events, migrations',
     ],
-    ['a table', ['CREATE TABLE orders (id integer)'], 'orders'],
+    ['an unrelated table', ['CREATE TABLE orders (id integer)'], 'orders'],
     [
-      "another tool's record of migrations, and more",
+      "another tool's migrations table among other objects",
       [
         'CREATE TABLE migrations (id integer)',
         'CREATE TABLE a (id integer)',

@@ -99,8 +99,8 @@ describe('an ambiguous commit', () => {
   })
 
   test.each([
-    ['as it is', ''],
-    ['with a time zone of its own', `SET LOCAL TIME ZONE 'Asia/Tokyo'`],
+    ['in the default time zone', ''],
+    ['in a time zone set by the transaction', `SET LOCAL TIME ZONE 'Asia/Tokyo'`],
   ])('is awaited if it is still running after the Data API has forgotten its transaction, %s', async (_, setting) => {
     await service.server.db
       .query(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1.2); RETURN NULL; END $$;

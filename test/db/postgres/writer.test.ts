@@ -64,7 +64,7 @@ describe('a transaction', () => {
 
   test.each<[string, () => Promise<unknown>, RegExp]>([
     [
-      'whose function throws',
+      'whose callback throws',
       () =>
         service.database.transaction(async (tx) => {
           await tx.execute(insertOrder, { id: 1 })
@@ -74,12 +74,12 @@ describe('a transaction', () => {
       /^out of stock$/,
     ],
     [
-      'with an event that is refused',
+      'with an invalid event',
       () => placeOrder(1, [{ eventType: '', payload: {} }]),
       /^eventType must be 1 to 255 bytes long/,
     ],
     [
-      'with events that the database refuses',
+      'with events that the database rejects',
       () =>
         placeOrder(1, [
           // This is too deeply nested for PostgreSQL's JSON parser but not for JSON.parse.

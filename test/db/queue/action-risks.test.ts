@@ -29,7 +29,7 @@ async function reject(errorCode: string): Promise<void> {
 
 const setups = {
   'a blocking failure': () => attempt('E', 'k', failed),
-  'a failure without a key': () => attempt('Skipped', null, failed),
+  'a failed event without a key': () => attempt('Skipped', null, failed),
   'a skipped event': () => attempt('Skipped', 'k', failed),
   'a released event among blocking failures': async () => {
     await attempt('E', 'other', failed)
@@ -42,7 +42,7 @@ const setups = {
   'a scheduled event': () =>
     query(`INSERT INTO outbox.events (event_type, ordering_key, payload, available_at)
       VALUES ('E', 'k', '{}', ${dialect.now} + ${dialect.ms(60_000)})`),
-  'a failure that b received': async () => {
+  'a failed event that destination b received': async () => {
     await attempt('Both', null, failed)
     await settle('b', await claim('b'), delivered)
   },
@@ -71,7 +71,7 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['send', 'a scheduled event', { destination: 'a' }, /sent early.*out of order.*use retry/],
   ['reroute', 'a blocking failure', { destination: 'a', to: 'b' }, /after any newer events.*pause the target/],
   ['reroute', 'a skipped event', { eventType: 'Skipped', to: 'b' }, /overtake/],
-  ['reroute', 'a failure that b received', { to: 'b' }, /^the target has already received/],
+  ['reroute', 'a failed event that destination b received', { to: 'b' }, /^the target has already received/],
   ['release', 'a blocking failure', {}, /out of order/],
   ['discard', 'a rejected event', { errorCode: 'InternalError' }, /healthy events/],
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
@@ -83,10 +83,10 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
 
 test.each<[ActionName | 'retry', Setup, ActionFilter]>([
   ['retry', 'a blocking failure', {}],
-  ['retry', 'a failure without a key', {}],
+  ['retry', 'a failed event without a key', {}],
   ['retry', 'a released event among blocking failures', { orderingKey: 'other' }],
   ['send', 'a rejected event', {}],
-  ['reroute', 'a failure that b received', { to: 'c' }],
+  ['reroute', 'a failed event that destination b received', { to: 'c' }],
   ['discard', 'a blocking failure', { errorCode: 'X', status: 'failed' }],
   ['acknowledge', 'a blocking failure', {}],
   ['replay', 'a discarded event without a key', { status: 'discarded' }],
@@ -98,8 +98,8 @@ test.each<[Setup, boolean]>([
   ['a skipped event', true],
   ['a released event among blocking failures', true],
   ['a blocking failure', false],
-  ['a failure without a key', false],
-])('status warns about retrying %s: %s', async (setup, shouldWarn) => {
+  ['a failed event without a key', false],
+])('status decides whether retrying %s needs an ordering warning (warns: %s)', async (setup, shouldWarn) => {
   await setups[setup]()
   await query(`UPDATE outbox.queue SET last_error_code = 'AccessDenied'`)
 

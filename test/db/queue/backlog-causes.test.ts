@@ -135,19 +135,31 @@ describe('the trait that distinguishes rejected events from accepted events', ()
   const accepted = ["'Paid', 1, 'order', '1', 'shop/a/1'", "'Sent', 2, 'order', '2', 'shop/a/2'"]
 
   test.each([
-    ['a type', ["'New', 1, 'order', '3', NULL", "'New', 2, 'order', '4', NULL"], { eventType: 'New' }],
-    ['a type in one version', ["'Paid', 2, 'order', '3', NULL"], { eventType: 'Paid', eventVersion: 2 }],
     [
-      'an aggregate',
+      'the event type if only that type is rejected',
+      ["'New', 1, 'order', '3', NULL", "'New', 2, 'order', '4', NULL"],
+      { eventType: 'New' },
+    ],
+    [
+      'the event type and version if only that version is rejected',
+      ["'Paid', 2, 'order', '3', NULL"],
+      { eventType: 'Paid', eventVersion: 2 },
+    ],
+    [
+      'the aggregate if only its events are rejected',
       ["'Paid', 1, 'cart', '7', NULL", "'Sent', 2, 'cart', '7', NULL"],
       { aggregateType: 'cart', aggregateId: '7' },
     ],
     [
-      'a tenant',
+      "the key prefix if only one tenant's events are rejected",
       ["'Paid', 1, 'order', '3', 'shop/b/3'", "'Sent', 2, 'order', '4', 'shop/b/4'"],
       { keyPrefix: 'shop/b/' },
     ],
-    ['nothing', ["'Paid', 1, 'order', '3', 'shop/a/3'", "'Paid', 1, 'order', '4', 'shop/a/4'"], {}],
+    [
+      'absent if the rejected events resemble the accepted ones',
+      ["'Paid', 1, 'order', '3', 'shop/a/3'", "'Paid', 1, 'order', '4', 'shop/a/4'"],
+      {},
+    ],
   ])('is %s', async (_, rejected, traits) => {
     await insert(...rejected)
     await settle('a', await claim('a'), failed)

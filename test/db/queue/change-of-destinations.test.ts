@@ -91,30 +91,30 @@ async function readPausedNames(): Promise<string[]> {
 // are waiting for subscribers.
 const changes = [
   { change: 'nothing changes', before: 'a bus1 X', after: 'a bus1 X', at: 'a' },
-  { change: 'another name', before: 'a q1 X', after: 'b q1 X', at: 'b' },
-  { change: 'another name for a bus without subscribers', before: 'a bus1 X', after: 'b bus1 X', at: 'b' },
-  { change: 'another name and other routes', before: 'a q1 XY, c q2 Z', after: 'b q1 Z, c q2 XY', at: 'b' },
-  { change: 'another name for one of two on a target', before: 'a q1 X, c q1 Y', after: 'b q1 X, c q1 Y', at: 'b' },
-  { change: 'other names for both on a target', before: 'a q1 X, c q1 Y', after: 'd q1 Y, b q1 X', at: 'b' },
-  { change: 'another name for a webhook', before: 'a https://h X', after: 'b https://h X', at: 'b' },
-  { change: 'another webhook of the same origin', before: 'a https://h X', after: 'b https://h Y', at: 'a' },
-  { change: 'another routing key of an exchange', before: 'a amqps://h#e X', after: 'b amqps://h#e Y', at: 'a' },
-  { change: 'another consumer with the same route', before: 'a q1 X', after: 'b q2 X', at: 'a' },
-  { change: 'one of two on a target is removed', before: 'a q1 X, c q1 Y', after: 'c q1 XY', at: 'a' },
-  { change: 'two possible new names', before: 'a q1 X', after: 'b q1 X, c q1 X', at: 'a' },
+  { change: 'a queue destination is renamed', before: 'a q1 X', after: 'b q1 X', at: 'b' },
+  { change: 'a bus without subscribers is renamed', before: 'a bus1 X', after: 'b bus1 X', at: 'b' },
+  { change: 'both the name and routes change', before: 'a q1 XY, c q2 Z', after: 'b q1 Z, c q2 XY', at: 'b' },
+  { change: 'one of two names for a queue changes', before: 'a q1 X, c q1 Y', after: 'b q1 X, c q1 Y', at: 'b' },
+  { change: 'both names for a queue change', before: 'a q1 X, c q1 Y', after: 'd q1 Y, b q1 X', at: 'b' },
+  { change: 'a webhook is renamed', before: 'a https://h X', after: 'b https://h X', at: 'b' },
+  { change: 'a same-origin webhook replaces another', before: 'a https://h X', after: 'b https://h Y', at: 'a' },
+  { change: 'an AMQP routing key is replaced', before: 'a amqps://h#e X', after: 'b amqps://h#e Y', at: 'a' },
+  { change: 'a new queue takes over the route', before: 'a q1 X', after: 'b q2 X', at: 'a' },
+  { change: 'a queue loses one of two destinations', before: 'a q1 X, c q1 Y', after: 'c q1 XY', at: 'a' },
+  { change: 'a rename has two possible new names', before: 'a q1 X', after: 'b q1 X, c q1 X', at: 'a' },
   {
-    change: 'targets are exchanged, and the routes stay',
+    change: 'two destinations swap targets',
     before: 'a bus1 X, b bus2 Y',
     after: 'a bus2 X, b bus1 Y',
     at: 'a',
   },
   { change: 'a bus is added', before: 'a q1 X', after: 'a q1 X, b bus1 X', at: 'a' },
-  { change: 'a bus is replaced by one with subscribers', before: 'a bus1 X', after: 'a subscribed X', at: 'a' },
+  { change: 'the replacement bus has subscribers', before: 'a bus1 X', after: 'a subscribed X', at: 'a' },
   { change: 'a bus is replaced', before: 'a bus1 X', after: 'a bus2 X', at: 'a', paused: ['a'] },
   { change: 'a bus replaces a queue', before: 'a q1 X', after: 'a bus1 X', at: 'a', paused: ['a'] },
-  { change: 'another name brings another bus', before: 'a bus1 X', after: 'b bus2 X', at: 'b', paused: ['b'] },
+  { change: 'both the name and the bus change', before: 'a bus1 X', after: 'b bus2 X', at: 'b', paused: ['b'] },
   {
-    change: 'a queue goes, a bus comes',
+    change: 'a queue is removed and a bus is added',
     before: 'a q1 X',
     after: 'b arn:aws:events:::event-bus/b X',
     at: 'a',
@@ -124,7 +124,7 @@ const changes = [
 ]
 
 test.each(changes)(
-  '$change: the backlog is at $at until the deployment is rolled back',
+  'if $change, the backlog is at destination $at, and at its original destination after a rollback',
   async ({ before, after, at, paused = [] }) => {
     expect((await deploy(before)).paused).toEqual([])
 
@@ -242,32 +242,40 @@ describe('a renamed destination', () => {
   )
 
   test.each([
-    [{ destination: 'c' }, [0, 1, 2]],
-    [{ destination: 'a' }, [0]],
-    [{ eventType: 'X' }, [0, 1, 2]],
-  ])('receives events delivered under its former names in a replay of %o', async (filter, expectedIndexes) => {
-    const history: string[] = []
-    for (const name of ['a', 'b', 'c']) {
-      await deploy(`${name} q1 X, other q2 Y`)
-      history.push(...(await write('X', 'k')))
-      await drain(name)
-    }
-    await write('Y')
-    await drain('other')
+    ['its current name', { destination: 'c' }, [0, 1, 2]],
+    ['a former name', { destination: 'a' }, [0]],
+    ['event type', { eventType: 'X' }, [0, 1, 2]],
+  ])(
+    'receives events delivered under its former names in a replay filtered by %s',
+    async (_, filter, expectedIndexes) => {
+      const history: string[] = []
+      for (const name of ['a', 'b', 'c']) {
+        await deploy(`${name} q1 X, other q2 Y`)
+        history.push(...(await write('X', 'k')))
+        await drain(name)
+      }
+      await write('Y')
+      await drain('other')
 
-    // The second replay also finds the first replay's receipts, but must still queue each event only once.
-    for (const _ of ['first', 'second']) {
-      expect(await act('replay', filter)).toBe(expectedIndexes.length)
-      expect(await drain('c')).toEqual(expectedIndexes.map((index) => history[index]))
-    }
-  })
+      // The second replay also finds the first replay's receipts, but must still queue each event only once.
+      for (const _ of ['first', 'second']) {
+        expect(await act('replay', filter)).toBe(expectedIndexes.length)
+        expect(await drain('c')).toEqual(expectedIndexes.map((index) => history[index]))
+      }
+    },
+  )
 
   test.each([
-    [['a q1 X', 'b q1 X', 'b q1 X, a q2 Y'], 'b', 'a'],
-    [['a q1 X', 'b q1 X', 'c q1 X', 'c q1 X, b q2 Y'], 'c', 'b'],
-    [['a q1 X', 'b q1 X', 'b q1 X, a q2 Y', 'c q1 X, d q2 Y', 'c q1 X, d q2 Y, a q3 Z'], 'c', 'd'],
-    [['a q1 X', 'b q1 X', 'a q1 X', 'a q1 X, b q2 Y'], 'a', 'b'],
-  ])('keeps its history when a former name is used again: %j', async (deployments, xDestination, yDestination) => {
+    ['its original name, after one rename', ['a q1 X', 'b q1 X', 'b q1 X, a q2 Y'], 'b', 'a'],
+    ['its intermediate name, after two renames', ['a q1 X', 'b q1 X', 'c q1 X', 'c q1 X, b q2 Y'], 'c', 'b'],
+    [
+      'its original name, reused twice',
+      ['a q1 X', 'b q1 X', 'b q1 X, a q2 Y', 'c q1 X, d q2 Y', 'c q1 X, d q2 Y, a q3 Z'],
+      'c',
+      'd',
+    ],
+    ['its temporary name, after a reverted rename', ['a q1 X', 'b q1 X', 'a q1 X', 'a q1 X, b q2 Y'], 'a', 'b'],
+  ])('keeps its history when a former name is used again: %s', async (_, deployments, xDestination, yDestination) => {
     const history = { X: [] as string[], Y: [] as string[] }
     for (const description of deployments) {
       await deploy(description)
@@ -443,18 +451,24 @@ describe('deleting a construct', () => {
   const doNothing = () => Promise.resolve()
 
   test.each([
-    { pause: 'that it has begun', before: 'a bus1 X', own: 'a bus2 X', paused: [] },
-    { pause: 'that it has found', before: 'a bus2 X', own: 'a bus2 X', paused: ['a'] },
-    { pause: 'that it has taken along in a rename', before: 'c bus2 X', own: 'a bus2 X', paused: ['a'] },
-    { pause: 'of an operator', before: 'a bus1 X', own: 'a bus2 X', meanwhile: replacePause, paused: ['a'] },
+    { outcome: 'ends a pause that it started', before: 'a bus1 X', own: 'a bus2 X', paused: [] },
+    { outcome: 'keeps a pause that already existed', before: 'a bus2 X', own: 'a bus2 X', paused: ['a'] },
+    { outcome: 'keeps a pause inherited in a rename', before: 'c bus2 X', own: 'a bus2 X', paused: ['a'] },
     {
-      pause: 'that a later construct needs',
+      outcome: 'keeps a pause that an operator set',
+      before: 'a bus1 X',
+      own: 'a bus2 X',
+      meanwhile: replacePause,
+      paused: ['a'],
+    },
+    {
+      outcome: 'keeps a pause for a later construct',
       before: 'a bus1 X',
       own: 'a bus2 X',
       meanwhile: () => create('a bus2 X', 'later'),
       paused: ['a'],
     },
-  ])('leaves $paused paused after a pause $pause', async ({ before, own, meanwhile = doNothing, paused }) => {
+  ])('$outcome', async ({ before, own, meanwhile = doNothing, paused }) => {
     const creation = randomUUID()
     await deploy(`${before[0]} bus1 X`)
     await deploy(before)
@@ -481,11 +495,11 @@ describe('deleting a construct', () => {
 })
 
 test.each([
-  { after: 'b q1 X', next: 'b q1 X' },
-  { after: 'b q1 X', next: 'a q1 X' },
-  { after: 'b bus2 X', next: 'b bus2 X' },
-  { after: 'b bus2 X', next: 'a q1 X' },
-])('order is preserved if a change to $after fails after any write and $next is deployed', async ({ after, next }) => {
+  ['its rename is retried', { after: 'b q1 X', next: 'b q1 X' }],
+  ['its rename is reverted', { after: 'b q1 X', next: 'a q1 X' }],
+  ['its switch to a new bus is retried', { after: 'b bus2 X', next: 'b bus2 X' }],
+  ['its switch to a new bus is reverted', { after: 'b bus2 X', next: 'a q1 X' }],
+])('order is preserved if a deployment fails after any write and %s', async (_, { after, next }) => {
   for (let writes = 1, hasFailed = true; hasFailed; writes++) {
     await rig.clear([], [])
     await deploy('a q1 X')

@@ -53,7 +53,7 @@ test.each([
   ['first attempts', 12_500, 1100, null],
   ['retries', 400, 400, 'UPDATE outbox.queue SET priority = -1, tries = 2'],
   ['events that an operator has sent', 400, 400, 'UPDATE outbox.queue SET priority = 1'],
-  ['candidates for a probe', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
+  ['probe candidates', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
 ])('a drain finds a healthy event among more blocked %s than two claims examine', async (_, before, after, change) => {
   await addBlocked(before)
   const healthy = await write('A', 'healthy')
@@ -74,10 +74,10 @@ test.each([
     undefined,
     () => query(`UPDATE outbox.queue SET next_at = ${inAnHour} WHERE failed_at IS NULL`),
   ],
-  ['another relay holds the rest', undefined, () => claim('q', { leaseMs: 600_000 })],
-  ['the rate is used up', 1000, () => query(`UPDATE outbox.destinations SET rate_used_until = ${inAnHour}`)],
+  ['another relay has claimed the other events', undefined, () => claim('q', { leaseMs: 600_000 })],
+  ['the rate limit is reached', 1000, () => query(`UPDATE outbox.destinations SET rate_used_until = ${inAnHour}`)],
   [
-    'another relay holds the retries',
+    'another relay has claimed the retries',
     undefined,
     async () => {
       await query('UPDATE outbox.queue SET priority = -1, tries = 2')

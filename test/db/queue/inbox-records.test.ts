@@ -163,7 +163,7 @@ describe('the lookup does not scan the inbox', () => {
     return { reads, found: handled.length }
   }
 
-  test.each(['missing', 'outdated', 'true'])('if the statistics are %s', async (statistics) => {
+  test.each(['missing', 'outdated', 'accurate'])('if the statistics are %s', async (statistics) => {
     for (const table of tables) {
       await query(`ALTER TABLE ${table} ${isMysql ? 'STATS_AUTO_RECALC = 0' : 'SET (autovacuum_enabled = off)'}`)
     }
@@ -180,7 +180,7 @@ describe('the lookup does not scan the inbox', () => {
     await record(`CONCAT(i, '-event')`, 'TRUE')
     await query(`INSERT INTO outbox.inbox (event_id${isMysql ? ', call_id' : ''})
       SELECT CONCAT(i, '-event')${isMysql ? `, ''` : ''} FROM ${numbers}`)
-    if (statistics === 'true') {
+    if (statistics === 'accurate') {
       await analyze()
     }
 

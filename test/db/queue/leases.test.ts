@@ -39,7 +39,7 @@ test('a retried claim returns the same events, or fewer if the response was too 
 
 test.each([
   ['delivered', delivered],
-  ['to be sent again', retryAfter(60_000)],
+  ['scheduled for a retry', retryAfter(60_000)],
   ['failed', failed],
   ['not sent', unsent],
 ])('repeating a settlement of events that are %s succeeds without changing anything', async (_, outcome) => {
@@ -81,7 +81,7 @@ test('unsent events can be claimed again immediately without counting an attempt
   ])
 })
 
-test('repeated crashes shrink claims of suspects to twenty and then one without blocking other events', async () => {
+test('repeated crashes shrink claims of suspected poison events to twenty and then one without blocking other events', async () => {
   const all = await write('A1', null, 50)
 
   const sizes: number[] = []
@@ -102,7 +102,7 @@ test('repeated crashes shrink claims of suspects to twenty and then one without 
   expect(await act('discard', { ids: [all[0]] })).toBe(1)
 })
 
-test('suspects back off from the third crash, doubling from one minute up to an hour', async () => {
+test('suspected poison events back off from the third crash, doubling from one minute up to an hour', async () => {
   const all = await write('A1', null, 12)
   const startedMs = performance.now()
   await claim('a', { leaseMs: 1 })
@@ -123,7 +123,7 @@ test('suspects back off from the third crash, doubling from one minute up to an 
   }
 })
 
-test('suspects are never claimed together with other events', async () => {
+test('suspected poison events are never claimed together with other events', async () => {
   const suspects = await write('A1', null, 2)
   await claimAndCrash()
   await claim('a') // Expires the lease.
@@ -134,7 +134,7 @@ test('suspects are never claimed together with other events', async () => {
   expect(ids(await claim(['a', 'b']))).toEqual(healthyIds)
 })
 
-test("a lease from before the database's restart expires without making its events suspects", async () => {
+test("a lease from before the database's restart expires without marking its events as suspected poison events", async () => {
   const all = await write('A1', null, 2)
   await claim('a')
   await query(`UPDATE outbox.leases SET taken_at = '2000-01-01', until = '2000-01-01'`)
@@ -142,7 +142,7 @@ test("a lease from before the database's restart expires without making its even
   expect(await claim('a')).toMatchObject(all.map((id) => ({ id, crashes: 0 })))
 })
 
-test("any settled outcome clears an event's suspect status", async () => {
+test("any settled outcome clears an event's status as a suspected poison event", async () => {
   await write('A1')
   await claimAndCrash()
   await claim('a')

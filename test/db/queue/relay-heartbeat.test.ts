@@ -39,49 +39,109 @@ async function diagnoseRelay(
 }
 
 test.each([
-  ['a relay that has missed a tick while nothing waits', continuous, buildPasses(200, 60, 75), 0, []],
   [
-    'a relay that has missed a tick while events are late',
+    'no problem if the relay misses one scheduled run while no events are late',
+    continuous,
+    buildPasses(200, 60, 75),
+    0,
+    [],
+  ],
+  [
+    'a stopped relay if it misses one scheduled run while events are late',
     continuous,
     buildPasses(140, 60, 75),
     65,
     ['relay-not-running'],
   ],
-  ['the same without a recorded schedule', null, buildPasses(140, 75, 75), 65, ['relay-not-running']],
-  ['a relay that has missed three ticks', continuous, buildPasses(350, 60, 75), 0, ['relay-not-running']],
   [
-    'a second stop soon after a long one',
+    'a stopped relay if it misses a run while events are late and no schedule is recorded',
+    null,
+    buildPasses(140, 75, 75),
+    65,
+    ['relay-not-running'],
+  ],
+  ['a stopped relay if it misses three scheduled runs', continuous, buildPasses(350, 60, 75), 0, ['relay-not-running']],
+  [
+    'a stopped relay if it stops again soon after a long outage',
     continuous,
     [[350, 75], ...buildPasses(9000, 60, 75)],
     0,
     ['relay-not-running'],
   ],
-  ['a relay that has just started after a long stop', continuous, [[20], [3500], ...buildPasses(3600, 60, 75)], 0, []],
-  ['passes that are killed', continuous, [[20], [80], [160], ...buildPasses(220, 60, 75)], 140, ['relay-failing']],
-  ['passes of which none has ever ended', continuous, buildPasses(20, 60), 0, ['relay-failing']],
-  ['a process with long passes', continuous, [[500], ...buildPasses(1340, 840, 840)], 0, []],
-  ['the first long pass of a restarted process', continuous, [[500], [530, 20], ...buildPasses(1370, 840, 840)], 0, []],
-  ['the time between two ticks, after a burst of rings', drain, buildPasses(400, 1, 1), 390, []],
-  ['a missed tick after a burst of rings', drain, buildPasses(1300, 1, 1), 1250, ['relay-not-running']],
-  ['a quiet day on demand, with a tick that is an hour late', onDemand, buildPasses(90_000, 60, 1), 0, []],
-  ['a missed tick on demand', onDemand, buildPasses(94_000, 60, 1), 0, ['relay-not-running', 'cleanup-not-running']],
-  ['an event that waits for its wake-up', onDemand, buildPasses(40_000, 60, 1), 150, []],
-  ['an event that nobody has rung for', onDemand, buildPasses(40_000, 60, 1), 310, ['needs a ring']],
   [
-    'a late event for which the relay is rung',
+    'no problem if the relay has just started after a long outage',
+    continuous,
+    [[20], [3500], ...buildPasses(3600, 60, 75)],
+    0,
+    [],
+  ],
+  [
+    'a failing relay if its recent runs were killed',
+    continuous,
+    [[20], [80], [160], ...buildPasses(220, 60, 75)],
+    140,
+    ['relay-failing'],
+  ],
+  ['a failing relay if no run has ever finished', continuous, buildPasses(20, 60), 0, ['relay-failing']],
+  ['no problem for a relay process with long runs', continuous, [[500], ...buildPasses(1340, 840, 840)], 0, []],
+  [
+    'no problem during the first long run of a restarted process',
+    continuous,
+    [[500], [530, 20], ...buildPasses(1370, 840, 840)],
+    0,
+    [],
+  ],
+  ['no problem between scheduled runs after a burst of invocations', drain, buildPasses(400, 1, 1), 390, []],
+  [
+    'a stopped relay if it misses a scheduled run after a burst of invocations',
+    drain,
+    buildPasses(1300, 1, 1),
+    1250,
+    ['relay-not-running'],
+  ],
+  [
+    'no problem if the daily run of an idle on-demand relay is an hour late',
+    onDemand,
+    buildPasses(90_000, 60, 1),
+    0,
+    [],
+  ],
+  [
+    'a stopped relay and cleanup if an on-demand relay misses its daily run',
+    onDemand,
+    buildPasses(94_000, 60, 1),
+    0,
+    ['relay-not-running', 'cleanup-not-running'],
+  ],
+  [
+    'no problem if an event has waited only 150 seconds for an on-demand relay',
+    onDemand,
+    buildPasses(40_000, 60, 1),
+    150,
+    [],
+  ],
+  [
+    'that an on-demand relay needs to be invoked for a late event',
+    onDemand,
+    buildPasses(40_000, 60, 1),
+    310,
+    ['needs a ring'],
+  ],
+  [
+    'a late backlog if an event is late even though the on-demand relay is being invoked',
     onDemand,
     buildPasses(100, 60, 1),
     310,
     ['backlog-late', 'backlog-late'],
   ],
   [
-    'passes on demand that are killed',
+    'a failing relay if its on-demand runs were killed',
     onDemand,
     [[20], [200], [300], ...buildPasses(40_000, 60, 1)],
     310,
     ['relay-failing'],
   ],
-] as const)('status correctly diagnoses %s', async (_, schedule, heartbeats, waitedSeconds, causes) => {
+] as const)('status reports %s', async (_, schedule, heartbeats, waitedSeconds, causes) => {
   expect(await diagnoseRelay(schedule, heartbeats, waitedSeconds)).toEqual(causes)
 })
 
@@ -90,11 +150,29 @@ const deliver = async () => rig.settle('a', await rig.claim('a'), delivered)
 const loseLease = () => rig.claim('a', { leaseMs: 1 })
 
 test.each([
-  ['a long pass that holds a lease', drain, [[200], ...buildPasses(800, 600, 1)], holdLease, []],
-  ['a long pass that has just delivered', drain, [[200], ...buildPasses(800, 600, 1)], deliver, []],
-  ['a long pass after a stop', continuous, [[500], ...buildPasses(9000, 60, 75)], holdLease, []],
-  ['a pass whose lease has expired', drain, [[200], ...buildPasses(800, 600, 1)], loseLease, ['relay-failing']],
-] as const)('status correctly diagnoses %s while events are late', async (_, schedule, heartbeats, work, causes) => {
+  ['no relay problem if a long run holds a lease', drain, [[200], ...buildPasses(800, 600, 1)], holdLease, []],
+  [
+    'no relay problem if a long run has just delivered an event',
+    drain,
+    [[200], ...buildPasses(800, 600, 1)],
+    deliver,
+    [],
+  ],
+  [
+    'no relay problem if a long run after an outage holds a lease',
+    continuous,
+    [[500], ...buildPasses(9000, 60, 75)],
+    holdLease,
+    [],
+  ],
+  [
+    'a failing relay if its lease has expired',
+    drain,
+    [[200], ...buildPasses(800, 600, 1)],
+    loseLease,
+    ['relay-failing'],
+  ],
+] as const)('status reports %s while events are late', async (_, schedule, heartbeats, work, causes) => {
   await rig.write('E')
   await work()
 

@@ -57,12 +57,12 @@ const reports: Record<string, (executor: SqlExecutor) => Promise<unknown>> = {
       destination,
       due,
     ]),
-  'the stranded events': (executor) =>
+  'the list of stranded events': (executor) =>
     configure(executor, 'outbox', { destinations: ['a'], routes: [{ eventType: '*', to: 'a' }] }),
   'the list of destinations': (executor) => readDestinations(executor, 'outbox'),
-  'the count of an action': (executor) => countQueued(executor, 'outbox', {}),
+  'the count of events that match an action': (executor) => countQueued(executor, 'outbox', {}),
   'the preview of an action': (executor) => previewAction(executor, 'outbox', { action: 'discard', filter: {} }),
-  'the traffic': async (executor) => (await readTraffic(executor, 'outbox')).busiest,
+  'the traffic report': async (executor) => (await readTraffic(executor, 'outbox')).busiest,
 }
 
 test.each(Object.keys(reports))("%s can be read even if it exceeds the Data API's response limit", async (name) => {

@@ -33,7 +33,7 @@ const readRoutineSource = (name: string) =>
 
 beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
 
-test('an operator can sweep the maximum number of sources through the Data API', async () => {
+test('an operator can reroute from the maximum number of sources through the Data API', async () => {
   const user = `operator_${randomUUID().slice(0, 8)}`
   if (rig.engine === 'postgres') {
     await rig.query(`CREATE ROLE ${user} LOGIN IN ROLE outbox_operator`)
@@ -67,7 +67,7 @@ test('an operator can sweep the maximum number of sources through the Data API',
   expect(moved.map(({ id }) => id)).toEqual(written)
 })
 
-describe('waking unrouted events in batches', () => {
+describe('a deployment that releases unrouted events in batches', () => {
   const countParkedEvents = async () =>
     (await rig.query(`SELECT seq FROM outbox.queue WHERE destination = '' AND next_at IS NULL`)).length
   const routes = [{ eventType: '*', to: 'a' }]
@@ -118,7 +118,7 @@ describe('waking unrouted events in batches', () => {
   })
 })
 
-test('with too many events to route, the horizon holds back every destination', async () => {
+test('too many events waiting to be routed hold back even an unrelated destination', async () => {
   const isMysql = rig.engine === 'mysql'
   const sqlWithLowerLimit = readRoutineSource('reroute_horizon')
     .replace(/reroute_horizon\w*\(/, 'lowered_horizon(')
@@ -238,7 +238,7 @@ describe('with events blocked by a failed event', () => {
     },
   )
 
-  test('an erasure keeps a blocker if events were rerouted while it waited for its locks', async () => {
+  test('an erasure keeps the blocking event if events were rerouted while it waited for its locks', async () => {
     const [head] = await block('k', 1)
     await change('events', head, `aggregate_id = 'jane'`)
 
@@ -312,35 +312,35 @@ describe('with events blocked by a failed event', () => {
 describe('an action on a queue in pages', () => {
   const inPages = { pageRows: 2 }
 
-  test.each([{}, { orderingKey: 'k' }])(
-    'preserves key order in a reroute if an event was in flight when its page was read: %j',
-    async (filter) => {
-      const written = await rig.write('Other', 'k', 7, { destination: 'a' })
-      const inFlight = await rig.claim('a', { maxRows: 1 })
-      const releasingAfterFirstPage: SqlExecutor = {
-        ...dataApi,
-        async execute(statement) {
-          if (statement.parameters?.['page_after'] !== undefined && inFlight.length > 0) {
-            await rig.settle('a', inFlight, unsent)
-          }
-          return dataApi.execute(statement)
-        },
-      }
+  test.each([
+    ['all keys', {}],
+    ['one key', { orderingKey: 'k' }],
+  ])('preserves key order in a reroute if an event was in flight when its page was read (%s)', async (_, filter) => {
+    const written = await rig.write('Other', 'k', 7, { destination: 'a' })
+    const inFlight = await rig.claim('a', { maxRows: 1 })
+    const releasingAfterFirstPage: SqlExecutor = {
+      ...dataApi,
+      async execute(statement) {
+        if (statement.parameters?.['page_after'] !== undefined && inFlight.length > 0) {
+          await rig.settle('a', inFlight, unsent)
+        }
+        return dataApi.execute(statement)
+      },
+    }
 
-      const planned = {
-        action: 'reroute',
-        filter: { ...filter, to: 'c' },
-        maxRows: 4,
-        actor: 'test',
-        reason: 'test',
-      } as const
-      const next = () => applyAction(releasingAfterFirstPage, 'outbox', { ...planned, request: randomUUID() }, inPages)
+    const planned = {
+      action: 'reroute',
+      filter: { ...filter, to: 'c' },
+      maxRows: 4,
+      actor: 'test',
+      reason: 'test',
+    } as const
+    const next = () => applyAction(releasingAfterFirstPage, 'outbox', { ...planned, request: randomUUID() }, inPages)
 
-      expect(await next()).toBe(4)
-      expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
-      expect([await next(), await next()]).toEqual([3, 0])
-    },
-  )
+    expect(await next()).toBe(4)
+    expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
+    expect([await next(), await next()]).toEqual([3, 0])
+  })
 
   // A new MySQL outbox doesn't have those routines, so the upgrade tests cover MySQL using the earlier release's
   // schema.

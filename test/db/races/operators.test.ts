@@ -93,10 +93,10 @@ describe('an operator action', () => {
   )
 
   test.each([
-    ['by its error code', { errorCode: 'X' }, 0],
-    ['by its status', { status: 'pending' }, 0],
-    ['by its time', { untilMs: Date.now() - 3_600_000 }, 0],
-    ['by its type', { eventType: 'A' }, 1],
+    ['filter by error code', { errorCode: 'X' }, 0],
+    ['filter by status', { status: 'pending' }, 0],
+    ['filter by time', { untilMs: Date.now() - 3_600_000 }, 0],
+    ['filter by event type', { eventType: 'A' }, 1],
   ])('applies its filter again to an event that failed while it waited: %s', async (_, filter, discarded) => {
     await write('A')
     await rig.settle('a', await rig.claim('a'), retryAfter(0))
