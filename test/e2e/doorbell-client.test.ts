@@ -182,9 +182,9 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
   })
 
   it.each([
-    ['warns once if the process has none', 'on', () => undefined, 1],
-    ['is silent if the process has one', 'on', createDoorbell, 0],
-    ['is silent without the variable', '', () => undefined, 0],
+    ['warns once if the process has not created a doorbell', 'on', () => undefined, 1],
+    ['does not warn if the process has created a doorbell elsewhere', 'on', createDoorbell, 0],
+    ['does not warn if the variable is empty', '', () => undefined, 0],
   ])('a writer without a doorbell %s', async (_, variable, prepare, expected) => {
     vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', variable)
     Object.assign(doorbellState(), { exists: false, isChecked: false })

@@ -32,11 +32,11 @@ function createService(client: RDSDataClient) {
 type Service = ReturnType<typeof createService>
 
 describe.each([
-  ['its own client', () => new RDSDataClient({ maxAttempts: 1, cacheMiddleware: true })],
+  ['a plain RDSDataClient', () => new RDSDataClient({ maxAttempts: 1, cacheMiddleware: true })],
   ['createRdsDataClient()', () => dataApi.createRdsDataClient()],
 ])('Drizzle with %s', (_, createClient) => {
   const cases: Record<string, readonly [rings: number, work: (service: Service) => Promise<unknown>]> = {
-    'two writes, after the commit': [
+    'invokes the relay once, after the commit, for two writes': [
       1,
       ({ db }) =>
         db.transaction(async (tx) => {
@@ -45,13 +45,16 @@ describe.each([
           expect(services.invoked).toEqual([])
         }),
     ],
-    'a write in a savepoint': [1, ({ db }) => db.transaction((tx) => tx.transaction(write))],
-    'a rollback': [0, ({ db }) => db.transaction((tx) => write(tx).then(() => tx.rollback())).catch(String)],
-    'the one of two concurrent transactions that writes': [
+    'invokes the relay once for a write in a savepoint': [1, ({ db }) => db.transaction((tx) => tx.transaction(write))],
+    'does not invoke the relay after a rollback': [
+      0,
+      ({ db }) => db.transaction((tx) => write(tx).then(() => tx.rollback())).catch(String),
+    ],
+    'invokes the relay once if only one of two concurrent transactions writes': [
       1,
       ({ db }) => db.transaction((tx) => write(tx).then(() => db.transaction((other) => other.execute(sql`SELECT 1`)))),
     ],
-    'a commit whose response is lost': [
+    'invokes the relay once for a commit whose response is lost': [
       1,
       async ({ db }) => {
         api.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
@@ -59,7 +62,7 @@ describe.each([
         expect(await countStoredEvents()).toBe(1)
       },
     ],
-    "the one of two consumer's handlers that writes": [
+    'invokes the relay once if only one of two inbox handlers writes': [
       1,
       async ({ db }) => {
         await api.db.query(inboxSql({ schema: 'outbox' }))
@@ -68,7 +71,7 @@ describe.each([
         await inbox.handle(randomUUID(), write)
       },
     ],
-    'writes by two copies of the package': [
+    'invokes the relay once for writes by two copies of the package': [
       1,
       async ({ db }) => {
         vi.resetModules()
@@ -76,11 +79,11 @@ describe.each([
         await db.transaction((tx) => write(tx).then(() => copy.createOutbox().write(tx, events)))
       },
     ],
-    'a write, and then an INSERT outside a transaction': [
+    'invokes the relay twice for a write followed by an INSERT outside a transaction': [
       2,
       ({ db }) => db.transaction(write).then(() => db.execute(insert)),
     ],
-    'a write, and then a transaction and a statement of /data-api on the same client': [
+    'also invokes the relay for a /data-api transaction and statement on the same client': [
       3,
       async ({ db, database }) => {
         await db.transaction(write)
@@ -90,13 +93,10 @@ describe.each([
     ],
   }
 
-  test.each(Object.entries(cases))(
-    'invokes the relay the expected number of times for %s',
-    async (_, [rings, work]) => {
-      await work(createService(createClient()))
-      expect(services.invoked).toHaveLength(rings)
-    },
-  )
+  test.each(Object.entries(cases))('%s', async (_, [rings, work]) => {
+    await work(createService(createClient()))
+    expect(services.invoked).toHaveLength(rings)
+  })
 
   test('invokes the relay once per commit if each request wraps the client in a Proxy', async () => {
     const client = createClient()

@@ -60,13 +60,25 @@ test('erase exits with 1 while a matching event is in flight', async () => {
 })
 
 test.each([
-  [['--containing', 'jane', '--dry-run'], '--containing must be at least 6 characters'],
-  [['--key', MARKER, '--aggregate', MARKER, '--dry-run'], 'exactly one of --id, --aggregate, --key or --containing'],
-  [['--key', MARKER, '--aggregate-type', 'customer', '--dry-run'], '--aggregate-type needs --aggregate'],
-  [['--aggregate', '', '--dry-run'], '--aggregate must be a string of 1 to 255 characters'],
-  [['--id', MARKER, '--dry-run'], '--id must be a UUID'],
-  [['--key', MARKER], '--reason is not set'],
-])('erase rejects %j without printing the value', async (args, message) => {
+  [
+    'a --containing value that is too short',
+    ['--containing', 'jane', '--dry-run'],
+    '--containing must be at least 6 characters',
+  ],
+  [
+    '--key combined with --aggregate',
+    ['--key', MARKER, '--aggregate', MARKER, '--dry-run'],
+    'exactly one of --id, --aggregate, --key or --containing',
+  ],
+  [
+    '--aggregate-type without --aggregate',
+    ['--key', MARKER, '--aggregate-type', 'customer', '--dry-run'],
+    '--aggregate-type needs --aggregate',
+  ],
+  ['an empty --aggregate', ['--aggregate', '', '--dry-run'], '--aggregate must be a string of 1 to 255 characters'],
+  ['an --id that is not a UUID', ['--id', MARKER, '--dry-run'], '--id must be a UUID'],
+  ['--key without --reason', ['--key', MARKER], '--reason is not set'],
+])('erase rejects %s without printing the value', async (_, args, message) => {
   const { code, err } = await run('erase', ...args)
 
   expect([code, err]).toEqual([2, expect.stringContaining(message)])

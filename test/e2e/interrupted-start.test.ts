@@ -11,7 +11,7 @@ const run = (args: readonly string[], stop: AbortSignal) => runCli(args, fakeTer
 describe.each([
   { args: ['demo'], interrupted: 130 },
   { args: ['local', '--port', '0'], interrupted: 0 },
-])('outbox $args', ({ args, interrupted }) => {
+])('the $args.0 command', ({ args, interrupted }) => {
   it('counts as interrupted if its startup fails after Ctrl-C', async () => {
     expect(await run(args, AbortSignal.abort())).toBe(interrupted)
   })

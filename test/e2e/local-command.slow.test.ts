@@ -50,24 +50,21 @@ describe('outbox local -- command', () => {
   })
 
   it.each([
-    ['SIGINT', 'itself'],
-    ['SIGINT', 'group'],
-    ['SIGTERM', 'itself'],
-  ] as const)(
-    'delivers %s to the command once and waits for it to exit (signal target: %s)',
-    async (signal, target) => {
-      const script = `
+    ['a SIGINT for the CLI process', 'SIGINT', 'itself'],
+    ['a SIGINT for the process group', 'SIGINT', 'group'],
+    ['a SIGTERM for the CLI process', 'SIGTERM', 'itself'],
+  ] as const)('delivers %s to the command once and waits for it to exit', async (_, signal, target) => {
+    const script = `
       process.once('${signal}', () => setTimeout(() => { console.log('tidied up'); process.exit(7) }, 200))
       setInterval(() => {}, 1000)
       console.log('running')`
-      const command = startOutbox(buildArgs(script))
-      await command.seen('running')
+    const command = startOutbox(buildArgs(script))
+    await command.seen('running')
 
-      command.signal(signal, target)
+    command.signal(signal, target)
 
-      expect(stripBanner(await command.ended)).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
-    },
-  )
+    expect(stripBanner(await command.ended)).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
+  })
 
   it('reports a command that does not exist', async () => {
     expect(stripBanner(await runOutbox(['local', '--relays', '0', '--', 'no-such-program', '--flag']))).toEqual({

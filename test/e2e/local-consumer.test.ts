@@ -118,11 +118,11 @@ test('a restarted FIFO consumer applies its new filter and blocks a group until 
 })
 
 test.for([
-  ['ordered', undefined, [1, 1, 1]],
-  ['ordered', 2, [2, 1]],
-  ['bus', undefined, [3]],
-  ['bus', 1, [1, 1, 1]],
-] as const)('a consumer of %s with batchSize %s receives batches of %j', async ([from, batchSize, expected]) => {
+  ['a FIFO topic receives one message at a time by default', 'ordered', undefined, [1, 1, 1]],
+  ['a FIFO topic receives up to two messages with batchSize 2', 'ordered', 2, [2, 1]],
+  ['a bus receives three messages in one batch by default', 'bus', undefined, [3]],
+  ['a bus receives one message at a time with batchSize 1', 'bus', 1, [1, 1, 1]],
+] as const)('a consumer of %s', async ([, from, batchSize, expected]) => {
   const sizes: number[] = []
   const name = `batches-${from}-${batchSize}`
   const options: LocalConsumerOptions = {
@@ -205,18 +205,19 @@ test('a consumer finishes its batch before exiting on SIGTERM', async () => {
 
 test.for([
   [
+    'an unknown source',
     { from: 'buss' },
     'from is "buss", but must be a bus, topic or queue in the local stack: default, bus, ordered.fifo, billing',
   ],
-  [{ name: 'a.b' }, 'name is "a.b"'],
-  [{ events: ['Order*'] }, 'without wildcards'],
-  [{ events: undefined }, 'at least one event type'],
-  [{ from: 'billing' }, 'events must be omitted'],
-  [{ maxReceiveCount: 0 }, 'maxReceiveCount is 0'],
-  [{ events: 'A' as never }, 'events is "A", but must be an array'],
-  [{ events: [null as never] }, 'events is [null], but must include at least one event type'],
-  [{ batchSize: 11 }, 'batchSize is 11, but must be an integer from 1 to 10'],
-] as const)('a consumer with %j is rejected', async ([invalidOptions, message]) => {
+  ['a period in its name', { name: 'a.b' }, 'name is "a.b"'],
+  ['a wildcard event type', { events: ['Order*'] }, 'without wildcards'],
+  ['no event types', { events: undefined }, 'at least one event type'],
+  ['event types for a queue', { from: 'billing' }, 'events must be omitted'],
+  ['a maxReceiveCount of 0', { maxReceiveCount: 0 }, 'maxReceiveCount is 0'],
+  ['a string instead of an array of event types', { events: 'A' as never }, 'events is "A", but must be an array'],
+  ['a null event type', { events: [null as never] }, 'events is [null], but must include at least one event type'],
+  ['a batchSize above 10', { batchSize: 11 }, 'batchSize is 11, but must be an integer from 1 to 10'],
+] as const)('a consumer with %s is rejected', async ([, invalidOptions, message]) => {
   const options = { name: 'a', from: 'bus', events: ['A'], handler: () => Promise.resolve() }
   await expect(startLocalConsumer({ ...options, ...invalidOptions })).rejects.toThrow(message)
 })

@@ -62,7 +62,7 @@ async function waitForPid(starter: ChildProcess): Promise<number> {
 it.each<[string, string, (starter: ChildProcess) => void]>([
   ['npx gets SIGTERM', `exec ${localCommand}`, (npx) => npx.kill('SIGTERM')],
   ['npx gets SIGKILL', `exec ${localCommand}`, (npx) => npx.kill('SIGKILL')],
-  ['the script ends that ran npx in the background', `${localCommand} & read line`, (script) => script.stdin?.end()],
+  ['the script that ran npx in the background exits', `${localCommand} & read line`, (script) => script.stdin?.end()],
 ])('a local stack stops, with its child processes, when %s', async (_, script, end) => {
   const starter = await start(script)
   const pid = await waitForPid(starter)

@@ -101,10 +101,18 @@ describe('a local stack', () => {
     void restartedRelay
   })
 
-  it.each<[string, string, string | undefined, number, string]>([
-    ['PUT', 'faults', '{', 400, 'the body is not JSON'],
-    ['PUT', 'faults', '[]', 400, 'the body is []: Invalid input: expected object, received array'],
+  it.each<[string, string, string, string | undefined, number, string]>([
+    ['fault rules that are not JSON with 400', 'PUT', 'faults', '{', 400, 'the body is not JSON'],
     [
+      'an array instead of a fault settings object with 400',
+      'PUT',
+      'faults',
+      '[]',
+      400,
+      'the body is []: Invalid input: expected object, received array',
+    ],
+    [
+      'a fault rule for an unknown service with 400',
       'PUT',
       'faults',
       '{"rules":[{"service":"s3","fault":{"kind":"reset"}}]}',
@@ -112,6 +120,7 @@ describe('a local stack', () => {
       'rules[0].service is "s3": Invalid option: expected one of "sqs"|"sns"|"events"|"rds-data"|"secretsmanager"',
     ],
     [
+      'a fault rate above 1 with 400',
       'PUT',
       'faults',
       '{"rules":[{"service":"sqs","fault":{"kind":"reset"},"rate":2}]}',
@@ -119,24 +128,40 @@ describe('a local stack', () => {
       'rules[0].rate is 2: Too big',
     ],
     [
+      'an unknown kind of fault with 400',
       'PUT',
       'faults',
       '{"rules":[{"service":"sqs","fault":{"kind":"boom"}}]}',
       400,
       "rules[0].fault.kind is \"boom\": Invalid discriminator value. Expected 'error' | 'throttle'",
     ],
-    ['PUT', 'faults', '{"rules":[{"service":"sqs","fault":{"kind":"latency"}}]}', 400, 'rules[0].fault.ms is absent'],
-    ['PUT', 'faults', '{"rulez":[],"rules":[]}', 400, 'rulez is []: Unrecognized key'],
     [
+      'a latency fault without a duration with 400',
+      'PUT',
+      'faults',
+      '{"rules":[{"service":"sqs","fault":{"kind":"latency"}}]}',
+      400,
+      'rules[0].fault.ms is absent',
+    ],
+    [
+      'a misspelled fault setting with 400',
+      'PUT',
+      'faults',
+      '{"rulez":[],"rules":[]}',
+      400,
+      'rulez is []: Unrecognized key',
+    ],
+    [
+      'an invocation of an unknown handler with 400',
       'POST',
       'invoke/doctor',
       undefined,
       400,
       'handler is "doctor", but must be one of: relay, cleanup, monitor, migrate',
     ],
-    ['POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
-    ['GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; available routes:'],
-  ])('%s /_local/%s %s responds with %i: %s', async (method, path, body, status, error) => {
+    ['an invocation whose body is not JSON with 400', 'POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
+    ['an unknown route with 404', 'GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; available routes:'],
+  ])('responds to %s', async (_, method, path, body, status, error) => {
     const response = await call(path, method, body)
 
     expect(response.status).toBe(status)

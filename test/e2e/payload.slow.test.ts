@@ -105,18 +105,18 @@ describe('a payload of any size', () => {
 
   describe('sent in bulk with 8 kB of headers, between small ordered events', () => {
     it.each([
-      [`${EVENT_COUNT} of 1 byte`, [[1, EVENT_COUNT]]],
+      [`${EVENT_COUNT} events of 1 byte`, [[1, EVENT_COUNT]]],
       [
-        `${EVENT_COUNT} around what comes with a claim`,
+        `${EVENT_COUNT} events of 47,999 to 48,001 bytes`,
         [
           [47_999, EVENT_COUNT / 3],
           [48_000, EVENT_COUNT / 3],
           [48_001, EVENT_COUNT / 3],
         ],
       ],
-      [`${EVENT_COUNT} of 65,536 bytes`, [[65_536, EVENT_COUNT]]],
+      [`${EVENT_COUNT} events of 65,536 bytes`, [[65_536, EVENT_COUNT]]],
       [
-        `${LARGE_EVENT_COUNT} of 262,144 and ${LARGE_EVENT_COUNT} of 1,000,000 bytes`,
+        `${LARGE_EVENT_COUNT} events of 262,144 and ${LARGE_EVENT_COUNT} of 1,000,000 bytes`,
         [
           [262_144, LARGE_EVENT_COUNT],
           [1_000_000, LARGE_EVENT_COUNT],

@@ -85,16 +85,29 @@ describe('an embedded relay', () => {
   })
 
   it.each([
-    [{ databaseUrl: undefined }, 'databaseUrl is missing'],
-    [{ databaseUrl: database.url('nobody_has_this_name') }, 'nobody_has_this_name'],
-    [{ graceSeconds: 0 }, 'graceSeconds must be'],
-    [{ config: { destinations: rig.config.destinations } }, 'installation is missing'],
-    [{ config: { ...rig.config, installation: 'other' } }, 'is served by installation "shop"'],
+    ['a missing databaseUrl', { databaseUrl: undefined }, 'databaseUrl is missing'],
     [
+      'a databaseUrl that it cannot connect to',
+      { databaseUrl: database.url('nobody_has_this_name') },
+      'nobody_has_this_name',
+    ],
+    ['a graceSeconds of 0', { graceSeconds: 0 }, 'graceSeconds must be'],
+    [
+      'a configuration without an installation',
+      { config: { destinations: rig.config.destinations } },
+      'installation is missing',
+    ],
+    [
+      "another installation's outbox",
+      { config: { ...rig.config, installation: 'other' } },
+      'is served by installation "shop"',
+    ],
+    [
+      'a destination that only a stack can create',
       { config: { ...rig.config, destinations: { q: { type: 'sqs', create: {} } } } },
       'destinations.q.create requires a stack',
     ],
-  ])('rejects invalid options at startup (%#)', async (options, message) => {
+  ])('rejects %s at startup', async (_, options, message) => {
     await expect(runRelay({ config: rig.file, databaseUrl, log: () => undefined, ...options })).rejects.toThrow(message)
   })
 })

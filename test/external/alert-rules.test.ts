@@ -36,7 +36,7 @@ const healthySeries = {
 it.each<[situation: string, series: Record<string, string>, time: string, alerts: string[]]>([
   ['a healthy day', {}, '25h', []],
   ['a brief backlog', { outbox_backlog_age_seconds: '0x7 90x2' }, '10m', []],
-  ['a lasting backlog', { outbox_backlog_age_seconds: '90x10' }, '10m', ['BacklogAge']],
+  ['a persistent backlog', { outbox_backlog_age_seconds: '90x10' }, '10m', ['BacklogAge']],
   ['an unrouted event', { outbox_unrouted_age_seconds: '90x10' }, '10m', ['UnroutedAge']],
   ['a failed event', { outbox_failed_events: '0 1' }, '1m', ['FailedEvents']],
   ['a lost event', { outbox_lost_events: '0 1' }, '1m', ['LostEvents']],
@@ -49,7 +49,7 @@ it.each<[situation: string, series: Record<string, string>, time: string, alerts
     '10m',
     ['RelaySilent', 'RelayErrors'],
   ],
-  ['a process that is gone', { outbox_relay_ready: '1 stale' }, '10m', ['RelaySilent']],
+  ['a process that has stopped', { outbox_relay_ready: '1 stale' }, '10m', ['RelaySilent']],
   ['a process that never started', { outbox_relay_ready: '_' }, '10m', ['RelaySilent']],
   ['one restart', { process_start_time_seconds: '0 60x10' }, '10m', []],
   ['a crash loop', { process_start_time_seconds: '0+60x10' }, '10m', ['RelayErrors']],
@@ -57,9 +57,9 @@ it.each<[situation: string, series: Record<string, string>, time: string, alerts
   ['a cleanup that is behind for hours', { outbox_cleanup_behind: '1x1500' }, '3h', []],
   ['a cleanup that is behind for a day', { outbox_cleanup_behind: '1x1500' }, '25h', ['CleanupOverdue']],
   ['a failing cleanup', { outbox_cleanup_behind: '0 stale' }, '25h', ['CleanupOverdue']],
-  ['a filtered log', { outbox_debezium_log_down: '0 1' }, '1m', ['DebeziumLogDown']],
-  ['a lost slot', { outbox_replication_slot_down: '1x5' }, '5m', ['ReplicationSlotDown']],
-  ['a lagging slot', { outbox_replication_slot_lag_bytes: '2000000000x5' }, '5m', ['ReplicationSlotLag']],
+  ['a database log that Debezium cannot use', { outbox_debezium_log_down: '0 1' }, '1m', ['DebeziumLogDown']],
+  ['a lost replication slot', { outbox_replication_slot_down: '1x5' }, '5m', ['ReplicationSlotDown']],
+  ['a lagging replication slot', { outbox_replication_slot_lag_bytes: '2000000000x5' }, '5m', ['ReplicationSlotLag']],
   ['a missing destination', { outbox_destinations_missing: '1 0' }, '1m', ['DestinationsMissing']],
 ])('%s fires only the expected alerts, once each, with two processes', (_, series, time, alerts) => {
   const input = Object.entries({ ...healthySeries, ...series }).flatMap(([name, values]) =>

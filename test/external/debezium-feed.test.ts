@@ -17,11 +17,19 @@ feedPublisherContract(mysql)
 feedPublisherContract(postgres)
 
 it.each([
-  ['sql_log_bin = 0', 0],
-  ["binlog_row_image = 'MINIMAL'", 0],
-  ["transaction_isolation = 'READ-UNCOMMITTED'", 0],
-  ["sql_safe_updates = 1, sql_mode = 'ANSI', time_zone = '+05:00', collation_connection = 'latin1_swedish_ci'", 1],
-])('a MySQL session with %s hands over %i events', async (settings, events) => {
+  ['hands no event to Debezium if its session disables the binary log', 'sql_log_bin = 0', 0],
+  ['hands no event to Debezium if its session logs minimal row images', "binlog_row_image = 'MINIMAL'", 0],
+  [
+    'hands no event to Debezium at the READ UNCOMMITTED isolation level',
+    "transaction_isolation = 'READ-UNCOMMITTED'",
+    0,
+  ],
+  [
+    'hands its event to Debezium despite safe updates, ANSI mode and a custom time zone and collation',
+    "sql_safe_updates = 1, sql_mode = 'ANSI', time_zone = '+05:00', collation_connection = 'latin1_swedish_ci'",
+    1,
+  ],
+])('%s', async (_, settings, events) => {
   await mysql.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
   await mysql.takeFeed()
   const session = await mysql.openSession()

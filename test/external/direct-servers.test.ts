@@ -98,11 +98,11 @@ async function installCertificate(server: Server, name: string): Promise<void> {
 
 const trustedCaParam = `sslrootcert=${authority.certFile}`
 
-describeDirectStore('pg', buildUrl(postgres), async (script) => {
+describeDirectStore('the pg driver', buildUrl(postgres), async (script) => {
   const connection = await postgres.open('shop')
   await connection.query(`SET ROLE shop; ${script}`).finally(() => connection.close())
 })
-describeDirectStore('mysql2', buildUrl(mysql), async (script) => {
+describeDirectStore('the mysql2 driver', buildUrl(mysql), async (script) => {
   const connection = await createConnection(
     changeUrl(buildUrl(mysql, 'allowPublicKeyRetrieval=true'), { pathname: 'upgraded' }),
   )
@@ -162,18 +162,18 @@ describe.each([postgres, mysql])('$engine', (server) => {
     )
   })
 
-  test.each(['wrong-s3cret', ''])(
-    'fails after one attempt with the wrong password "%s" and does not print it',
-    async (wrongPassword) => {
-      const { database, proxy } = await openThroughProxy(changeUrl(buildUrl(server), { password: wrongPassword }))
+  test.each([
+    ['a wrong password and does not print it', 'wrong-s3cret'],
+    ['an empty password', ''],
+  ])('fails after one attempt with %s', async (_, wrongPassword) => {
+    const { database, proxy } = await openThroughProxy(changeUrl(buildUrl(server), { password: wrongPassword }))
 
-      const error = await captureSqlError(run(database, 'SELECT 1'))
+    const error = await captureSqlError(run(database, 'SELECT 1'))
 
-      expect(error.message).toContain('check the username and password in the database URL')
-      expect(inspect(error)).not.toContain('s3cret')
-      expect(proxy.accepted()).toBe(1)
-    },
-  )
+    expect(error.message).toContain('check the username and password in the database URL')
+    expect(inspect(error)).not.toContain('s3cret')
+    expect(proxy.accepted()).toBe(1)
+  })
 
   test('reads the secret again only after a rotation, even during an outage', async () => {
     const rotate = async (next: string) => {

@@ -33,9 +33,13 @@ test('horizonHolders reports a prepared transaction by name', async () => {
 })
 
 test.each([
-  [{ kind: 'standby', application: 'reports' }, ''],
-  [{ kind: 'replication-slot', name: 'reports' }, 'SLOT reports'],
-])('horizonHolders reports hot standby feedback as %j', async (expected, slot) => {
+  ['by application name if the standby has no slot', { kind: 'standby', application: 'reports' }, ''],
+  [
+    'by slot name if the standby uses a replication slot',
+    { kind: 'replication-slot', name: 'reports' },
+    'SLOT reports',
+  ],
+])('horizonHolders reports hot standby feedback %s', async (_, expected, slot) => {
   if (slot !== '') {
     await rig.query("SELECT pg_create_physical_replication_slot('reports')")
   }

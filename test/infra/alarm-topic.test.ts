@@ -95,7 +95,7 @@ describe("a user's alarm topic", () => {
   it.each<[string, string, (stack: Stack) => ITopic]>([
     ['has the AWS managed key', 'alarmTopicKey', withAlias('alias/aws/sns')],
     ['has an imported key', 'alarmTopicKey', withAlias('alias/alarms')],
-    ['has a raw policy', 'alarmTopicPolicy', withRawPolicy],
+    ['has a policy that is defined as a CloudFormation resource', 'alarmTopicPolicy', withRawPolicy],
     [
       'is imported',
       'alarmTopicPolicy',

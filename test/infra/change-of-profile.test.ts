@@ -13,11 +13,11 @@ function addFunction(scope: Stack): LambdaFunction {
 
 describe('the warning that no service invokes the relay', () => {
   it.each([
-    ['on-demand', 'does nothing', true],
-    ['on-demand', 'calls grantWrite', false],
-    ['on-demand', 'acknowledges it', false],
-    ['drain', 'does nothing', false],
-  ] as const)('appears with the %s profile if the app %s: %s', (profile, step, isWarned) => {
+    ['appears by default with the on-demand profile', 'on-demand', 'does nothing', true],
+    ['does not appear if the app calls grantWrite', 'on-demand', 'calls grantWrite', false],
+    ['does not appear if the app acknowledges it', 'on-demand', 'acknowledges it', false],
+    ['does not appear with the drain profile', 'drain', 'does nothing', false],
+  ] as const)('%s', (_, profile, step, isWarned) => {
     const stack = otherStack()
     const props = buildOutboxProps(stack, { profile })
     const outbox = new OutboxRelay(stack, 'Outbox', props)

@@ -7,23 +7,23 @@ const destinations = exampleConfig().destinations as Readonly<Record<string, unk
 
 const mistakes: readonly Mistake[] = [
   [
-    'the ARN of an instance for the cluster',
+    'an instance ARN instead of a cluster ARN',
     { cluster: { ...cluster, clusterArn: 'arn:aws:rds:eu-central-1:111122223333:db:orders' } },
     'cluster.clusterArn must be the ARN of an Aurora cluster (arn:aws:rds:<region>:<account>:cluster:<name>). Received: "arn:aws:rds:eu-central-1:111122223333:db:orders"',
   ],
   [
-    'a secret without its suffix',
+    'a secret ARN without its suffix',
     { cluster: { ...cluster, secretArn: 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders' } },
     'cluster.secretArn must be the ARN of a secret, including its six-character suffix (arn:aws:secretsmanager:<region>:<account>:secret:<name>-AbCdEf). Received: "arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders"',
   ],
   ['no database', { cluster: { ...cluster, database: undefined } }, 'cluster.database is missing. It must be a string'],
   [
-    'neither a cluster nor the wish for one',
+    'a cluster with neither clusterArn nor create',
     { cluster: { database: 'orders' } },
     'cluster needs clusterArn (for an existing resource) or create (for a new one). Add one of them',
   ],
   [
-    'a cluster and the wish for another',
+    'a cluster with both clusterArn and create',
     { cluster: { ...cluster, create: {} } },
     'cluster has both clusterArn (for an existing resource) and create (for a new one). Remove one of them',
   ],
@@ -33,37 +33,37 @@ const mistakes: readonly Mistake[] = [
     'cluster.secretArn is missing. For an existing cluster, specify the ARN of the secret that contains its credentials',
   ],
   [
-    'a secret for a cluster that is not there yet',
+    'a secretArn for a new cluster',
     { cluster: { create: {}, secretArn: cluster.secretArn, database: 'orders' } },
     'cluster.secretArn applies only to an existing cluster, but cluster.create creates a new cluster with an RDS-managed secret. Remove this property',
   ],
   [
-    'a name that RDS gives to no database',
+    'a database name that RDS does not allow',
     { cluster: { create: {}, database: 'web-shop' } },
     'cluster.database is "web-shop", but RDS requires a database name of 1 to 63 letters, digits or "_", beginning with a letter. Rename it',
   ],
   [
-    'a cluster that could pause, beside a relay that never lets it',
+    'a minCapacity of 0 with the continuous profile',
     { cluster: { create: { minCapacity: 0 }, database: 'orders' } },
     'cluster.create.minCapacity is 0 to allow the cluster to pause, but the "continuous" profile polls it constantly. Set profile to "drain", or cluster.create.minCapacity to 0.5',
   ],
   [
-    'a quarter of a capacity unit',
+    'a minCapacity that is not a multiple of 0.5',
     { cluster: { create: { minCapacity: 0.25 }, database: 'orders' } },
     'cluster.create.minCapacity must be a multiple of 0.5. Received: 0.25',
   ],
   [
-    'a least above the most',
+    'a minCapacity above maxCapacity',
     { cluster: { create: { minCapacity: 8 }, database: 'orders' } },
     'cluster.create.minCapacity is 8, which exceeds cluster.create.maxCapacity (4). Set it to 4 or less',
   ],
   [
-    'a most below what Aurora takes',
+    'a maxCapacity below 1',
     { cluster: { create: { minCapacity: 0.5, maxCapacity: 0.5 }, database: 'orders' } },
     'cluster.create.maxCapacity must be at least 1. Received: 0.5',
   ],
   [
-    'a PostgreSQL without the Data API',
+    'a PostgreSQL version without the Data API',
     { cluster: { create: { engineVersion: '12.9' }, database: 'orders' } },
     'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Received: "12.9"',
   ],
@@ -73,12 +73,12 @@ const mistakes: readonly Mistake[] = [
     'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Received: "17.2"',
   ],
   [
-    'a MySQL that cannot pause',
+    'a MySQL version without auto-pause',
     { cluster: { create: { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.07.1' }, database: 'orders' } },
     'cluster.create.engineVersion must be a version of aurora-mysql that supports the Data API and auto-pause: 8.0.mysql_aurora.3.08.0, 8.4.mysql_aurora.8.4.7, or a later minor version. Received: "8.0.mysql_aurora.3.07.1"',
   ],
   [
-    'the version of another engine',
+    'a PostgreSQL version for a MySQL cluster',
     { cluster: { create: { engine: 'aurora-mysql', engineVersion: '17.9' }, database: 'orders' } },
     'cluster.create.engineVersion must be a version of aurora-mysql that supports the Data API and auto-pause: 8.0.mysql_aurora.3.08.0, 8.4.mysql_aurora.8.4.7, or a later minor version. Received: "17.9"',
   ],
@@ -88,7 +88,7 @@ const mistakes: readonly Mistake[] = [
     'cluster.create.engine must be one of "aurora-postgresql", "aurora-mysql". Received: "mysql"',
   ],
   [
-    'protection as a boolean',
+    'a boolean for deletionProtection',
     { cluster: { create: { deletionProtection: true }, database: 'orders' } },
     'cluster.create.deletionProtection must be one of "on", "off". Received: true',
   ],
@@ -108,13 +108,17 @@ const mistakes: readonly Mistake[] = [
     'cluster.create.network.subnetIds is missing. It must be an array',
   ],
   [
-    'the name of a VPC for its id',
+    'a VPC name instead of its ID',
     { cluster: { create: { network: { vpcId: 'main', subnetIds: [] } }, database: 'orders' } },
     'cluster.create.network.vpcId must be the ID of a VPC (vpc-...). Received: "main"',
   ],
-  ['a schema in capitals', { schema: 'Orders' }, 'schema must be a plain lower-case schema name. Received: "Orders"'],
   [
-    'a misspelt property inside',
+    'a schema name with an uppercase letter',
+    { schema: 'Orders' },
+    'schema must be a plain lower-case schema name. Received: "Orders"',
+  ],
+  [
+    'a misspelled cluster property',
     { cluster: { ...cluster, databse: 'orders' } },
     'cluster.databse is not a valid property. Did you mean database?',
   ],
@@ -124,12 +128,12 @@ const mistakes: readonly Mistake[] = [
     'destinations must contain at least one destination. Received: {}',
   ],
   [
-    'an unknown kind of destination',
+    'an unknown destination type',
     { destinations: { ...destinations, stream: { type: 'kinesis', streamArn: 'arn' } } },
     `destinations.stream.type must be one of "${destinationTypes.join('", "')}". Received: "kinesis"`,
   ],
   [
-    'the URL of a queue for its ARN',
+    'a queue URL instead of its ARN',
     {
       destinations: {
         ...destinations,
@@ -139,7 +143,7 @@ const mistakes: readonly Mistake[] = [
     'destinations.billing.queueArn must be the ARN of an SQS queue (arn:aws:sqs:<region>:<account>:<name>). Received: "https://sqs.eu-central-1.amazonaws.com/111122223333/billing"',
   ],
   [
-    'a bus of the other EventBridge',
+    'a Custom Event Bus ARN for a classic bus destination',
     {
       destinations: {
         bus: { type: 'eventbridge', eventBusArn: 'arn:aws:events:eu-central-1:111122223333:event-busv2/orders/abc' },
@@ -154,7 +158,7 @@ const mistakes: readonly Mistake[] = [
     'destinations["billing/eu"]: its name must be 1 to 64 letters, digits, ".", "-" or "_", beginning with a letter or digit',
   ],
   [
-    'a queue of another region',
+    'a queue in another region',
     {
       destinations: {
         ...destinations,
@@ -164,12 +168,12 @@ const mistakes: readonly Mistake[] = [
     'destinations.billing is arn:aws:sqs:us-east-1:111122223333:billing, in us-east-1, but the cluster and the relay are in eu-central-1. Use a destination in eu-central-1. To reach another region, forward events with an EventBridge rule',
   ],
   [
-    'a destination that neither is there nor is to be made',
+    'a bus with neither eventBusArn nor create',
     { destinations: { bus: { type: 'eventbridge' } }, routes: [] },
     'destinations.bus needs eventBusArn (for an existing resource) or create (for a new one). Add one of them',
   ],
   [
-    'a topic that is there and is to be made',
+    'a topic with both topicArn and create',
     {
       destinations: { bus: { type: 'sns', topicArn: 'arn:aws:sns:eu-central-1:111122223333:news', create: {} } },
       routes: [],
@@ -177,7 +181,7 @@ const mistakes: readonly Mistake[] = [
     'destinations.bus has both topicArn (for an existing resource) and create (for a new one). Remove one of them',
   ],
   [
-    'a key for a queue that gets keys of SQS',
+    'a keyArn for a new queue',
     {
       destinations: { bus: { type: 'sqs', create: {}, keyArn: 'arn:aws:kms:eu-central-1:111122223333:key/orders' } },
       routes: [],
@@ -185,22 +189,22 @@ const mistakes: readonly Mistake[] = [
     'destinations.bus.keyArn applies only to an existing resource, so it cannot be used with destinations.bus.create. Remove keyArn',
   ],
   [
-    'a queue that is half FIFO',
+    'a new queue with a fifo property instead of order',
     { destinations: { bus: { type: 'sqs', create: { fifo: true } } }, routes: [] },
     'destinations.bus.create.fifo is not a valid property. For FIFO, set order to "fifo"',
   ],
   [
-    'a queue that forgets a message before it is received',
+    'a maxReceiveCount of 0',
     { destinations: { bus: { type: 'sqs', create: { maxReceiveCount: 0 } } }, routes: [] },
     'destinations.bus.create.maxReceiveCount must be at least 1. Received: 0',
   ],
   [
-    'two new queues whose outputs would have one name',
+    'two new queues whose stack outputs would have the same name',
     { destinations: { 'bus-1': { type: 'sqs', create: {} }, bus_1: { type: 'sqs', create: {} } }, routes: [] },
     'destinations.bus_1 would share the stack output DestinationBus1Arn with destinations.bus-1 because output names allow only letters and digits. Rename one of them',
   ],
   [
-    'more bytes than a request may have',
+    'a maxBytes above the SQS limit',
     {
       destinations: {
         ...destinations,
@@ -210,7 +214,7 @@ const mistakes: readonly Mistake[] = [
     'destinations.billing.maxBytes must be at most 1048576. Received: 2000000',
   ],
   [
-    'a secret that the Data API of the cluster cannot read',
+    'a cluster secret in another region',
     {
       cluster: {
         clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:orders',
@@ -221,7 +225,7 @@ const mistakes: readonly Mistake[] = [
     'cluster.secretArn is in us-east-1 (arn:aws:secretsmanager:us-east-1:111122223333:secret:orders-outbox-a1B2c3), but the cluster and the stack are in eu-central-1. Use a resource in eu-central-1',
   ],
   [
-    'a key that does not seal a queue of the region',
+    'a queue whose KMS key is in another region',
     {
       destinations: {
         bus: {

@@ -103,10 +103,10 @@ describe('a cluster in the same app', () => {
   })
 
   it.each([
-    [30, 10, ['tickKeepsClusterAwake']],
-    [30, 30, ['tickKeepsClusterAwake']],
-    [30, 60, []],
-  ])('that pauses after %i minutes and is drained every %i has the warnings %j', (delay, tick, expected) => {
+    ['a warning if the relay runs every 10 minutes', 30, 10, ['tickKeepsClusterAwake']],
+    ['a warning if the relay runs every 30 minutes', 30, 30, ['tickKeepsClusterAwake']],
+    ['no warning if the relay runs every 60 minutes', 30, 60, []],
+  ])('that pauses after 30 minutes causes %s', (_, delay, tick, expected) => {
     const stack = otherStack()
     const cluster = createCluster(stack, {
       serverlessV2MinCapacity: 0,
@@ -118,10 +118,10 @@ describe('a cluster in the same app', () => {
   })
 
   it.each([
-    [{}, true],
-    [{ connection: 'direct-migration' }, false],
-    [{ schemaManagement: 'managed-elsewhere' }, false],
-  ])('causes a warning on MySQL only if the migration uses the Data API: %j', (changes, isWarned) => {
+    ['a warning if a MySQL migration uses the Data API', {}, true],
+    ['no Data API warning if a MySQL migration connects directly', { connection: 'direct-migration' }, false],
+    ['no Data API warning if a MySQL schema is managed elsewhere', { schemaManagement: 'managed-elsewhere' }, false],
+  ])('causes %s', (_, changes, isWarned) => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack, { engine: mysql('8.0.mysql_aurora.3.08.0') }), changes)
 
@@ -129,9 +129,9 @@ describe('a cluster in the same app', () => {
   })
 
   it.each([
-    ['at 0 ACU, with an outbox that drains', 0, 'drain'],
-    ['that never pauses', 0.5, 'continuous'],
-  ] as const)('causes no warning for a cluster %s', (_, serverlessV2MinCapacity, profile) => {
+    ['can pause and the outbox uses the drain profile', 0, 'drain'],
+    ['never pauses and the outbox uses the continuous profile', 0.5, 'continuous'],
+  ] as const)('causes no warning if it %s', (_, serverlessV2MinCapacity, profile) => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack, { serverlessV2MinCapacity }), { profile })
 
@@ -159,9 +159,9 @@ describe('a cluster specified by ARN', () => {
   })
 
   it.each([
-    ['beside it', {}, { databaseName: 'shop' }],
-    ['in it', { database: 'shop' }, {}],
-    ['in both places', { database: 'shop' }, { databaseName: 'shop' }],
+    ['in databaseName', {}, { databaseName: 'shop' }],
+    ['in cluster.database', { database: 'shop' }, {}],
+    ['in both databaseName and cluster.database', { database: 'shop' }, { databaseName: 'shop' }],
   ])('accepts a database name %s', (_, clusterProps, outboxProps) => {
     const stack = otherStack()
     createOutbox(stack, { ...buildClusterProps(stack), ...clusterProps }, outboxProps)
@@ -191,7 +191,7 @@ describe('a cluster specified by ARN', () => {
 describe('an unusable cluster', () => {
   const mistakes: readonly (readonly [string, (stack: Stack) => Partial<OutboxRelayProps>, string])[] = [
     [
-      'no secret, because its password is in the app',
+      'has a plain-text password instead of a secret',
       (stack) => ({
         cluster: createCluster(stack, {
           credentials: Credentials.fromPassword('postgres', SecretValue.unsafePlainText('hush')),
@@ -200,29 +200,29 @@ describe('an unusable cluster', () => {
       'cluster is shop/Database, which has no master user secret. Store the username and password in a secret and specify cluster: { clusterArn, secret, database }',
     ],
     [
-      'imported without its secret',
+      'is imported without its secret',
       (stack) => ({ cluster: importCluster(stack, { secret: undefined }), databaseName: 'shop' }),
       'cluster is shop/Database, which was imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes with credentials for a user that can create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). If you use DatabaseCluster.fromLookup, specify cluster: { clusterArn: cluster.clusterArn, secret, database }',
     ],
     [
-      'imported with an ARN for a secret',
+      'is imported with an ARN instead of a secret',
       (stack) => ({ cluster: importCluster(stack, { secret: secretArn as unknown as ISecret }), databaseName: 'shop' }),
       `cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Received: "${secretArn}"`,
     ],
     [
-      'imported, with databases that nobody knows',
+      'is imported and databaseName is missing',
       (stack) => ({ cluster: importCluster(stack) }),
       'databaseName is missing. It cannot be inferred from shop/Database. Specify the database your service writes to, such as databaseName: "orders"',
     ],
     [
-      'in another region',
+      'is in another region',
       (stack) => ({
         cluster: importCluster(new Stack(stack, 'data', { env: { account: '111122223333', region: 'us-east-1' } })),
       }),
       'cluster is in region us-east-1, but the stack shop is in eu-central-1, and the Data API requires them to match. Create the outbox in a stack with the same env as the cluster',
     ],
     [
-      'in another account, by its ARN',
+      'has an ARN in another account',
       (stack) => ({
         cluster: {
           clusterArn: 'arn:aws:rds:eu-central-1:444455556666:cluster:shop',
@@ -234,7 +234,7 @@ describe('an unusable cluster', () => {
     ],
   ]
 
-  it.each(mistakes)('is rejected with advice: %s', (_, changes, message) => {
+  it.each(mistakes)('is rejected with advice if it %s', (_, changes, message) => {
     const stack = otherStack()
     const { cluster, ...otherProps } = changes(stack)
 
@@ -268,12 +268,20 @@ const postgres = (version: string): DatabaseClusterProps['engine'] =>
   DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.of(version, version.slice(0, 2)) })
 
 describe('the Data API compatibility checks', () => {
-  it.each<[string, Partial<DatabaseClusterProps>]>([
-    ['which has a writer of class db.t3.medium', { writer: ClusterInstance.provisioned('Writer') }],
-    ['3.04.0 does not support the Data API. Use 8.0.mysql_aurora.3.07.0', { engine: mysql('8.0.mysql_aurora.3.04.0') }],
-    ['13.9 does not support the Data API. Use 13.11', { engine: postgres('13.9') }],
-    ['12.22 does not support the Data API', { engine: postgres('12.22') }],
-  ])('reject a cluster with the error "%s"', (message, changes) => {
+  it.each<[string, string, Partial<DatabaseClusterProps>]>([
+    [
+      'a db.t3.medium writer',
+      'which has a writer of class db.t3.medium',
+      { writer: ClusterInstance.provisioned('Writer') },
+    ],
+    [
+      'Aurora MySQL 3.04.0',
+      '3.04.0 does not support the Data API. Use 8.0.mysql_aurora.3.07.0',
+      { engine: mysql('8.0.mysql_aurora.3.04.0') },
+    ],
+    ['PostgreSQL 13.9', '13.9 does not support the Data API. Use 13.11', { engine: postgres('13.9') }],
+    ['PostgreSQL 12.22', '12.22 does not support the Data API', { engine: postgres('12.22') }],
+  ])('reject a cluster with %s', (_, message, changes) => {
     const stack = otherStack()
     expect(() => createOutbox(stack, createCluster(stack, changes))).toThrow(message)
   })

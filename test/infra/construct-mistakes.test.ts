@@ -11,68 +11,68 @@ import { exampleStack, otherStack, buildOutboxProps, resource } from './synthesi
 describe("the construct's props", () => {
   const mistakes: readonly (readonly [mistake: string, changes: Partial<OutboxRelayProps>, message: string])[] = [
     [
-      'a tick that no schedule keeps',
+      'a schedule interval of 90 seconds',
       { tick: Duration.seconds(90) },
       'tick is 1.5 minutes, but must be a whole number of minutes from 1 to 13. For a longer interval, use the "drain" profile',
     ],
     [
-      'a tick of half a second',
+      'a schedule interval of half a second',
       { tick: Duration.millis(500) },
       'tick is 0.008 minutes, but must be a whole number of minutes from 1 to 13. For a longer interval, use the "drain" profile',
     ],
     [
-      'a tick of a tenth of a second, in profile drain',
+      'a schedule interval of 100 ms with the drain profile',
       { profile: 'drain', tick: Duration.millis(100) },
       'tick is 0.002 minutes, but the "drain" profile requires one of 10, 12, 15, 20, 30, 60 minutes',
     ],
     [
-      'an alarm after half a second',
+      'a backlog threshold of half a second',
       { alarms: { backlogAge: Duration.millis(500) } },
       'alarms.backlogAge is 0.5 s, but must be a positive whole number of seconds',
     ],
     ...([Duration.days(1001), Duration.hours(36)] as const).map(
       (passwordRotation) =>
         [
-          `passwords that are rotated every ${passwordRotation.toHours()} hours`,
+          `password rotation every ${passwordRotation.toHours()} hours`,
           { passwordRotation },
           `passwordRotation is ${passwordRotation.toDays({ integral: false })} days, but must be a whole number of days from 1 to 1000, or 0 to rotate only on demand`,
         ] as const,
     ),
     [
-      'a pass shorter than the tick',
+      'a schedule interval longer than a run',
       { tick: Duration.minutes(2) },
       'relay.passSeconds is 75, but must exceed the schedule interval (120 s) or delivery would stop between runs. Set it to 135 or shorten the interval',
     ],
     [
-      'an alarm that fires before the tick',
+      "a backlog threshold equal to the drain profile's schedule interval",
       { profile: 'drain', alarms: { backlogAge: Duration.minutes(10) } },
       'alarms.backlogAge is 600 s, but must exceed the schedule interval (600 s) by at least a minute. With the "drain" profile, events normally wait for the next run and for the cluster to resume. Set it to 660 s or more',
     ],
     [
-      'passwords that nobody would rotate',
+      'password rotation for a schema that is managed elsewhere',
       { schemaManagement: 'managed-elsewhere', passwordRotation: Duration.days(7) },
       'passwordRotation is 7 days, but rotation requires the migrate function, which is not created when the schema is managed elsewhere. Remove the rotation setting, or set schemaManagement to "at-deployment"',
     ],
     [
-      'events that are gone before a writer can ask for them',
+      'a retention period under one minute',
       { retention: Duration.seconds(10) },
       'retention is 10 s, but must be a whole number of seconds from 1 minute to 3650 days',
     ],
     [
-      'events that are kept for half a second more',
+      'a retention period with fractional seconds',
       { retention: Duration.millis(90_500) },
       'retention is 90.5 s, but must be a whole number of seconds from 1 minute to 3650 days',
     ],
-    ['no relay', { relays: 0 }, 'relays is 0, but must be a whole number from 1 to 8'],
-    ['half a relay', { relays: 1.5 }, 'relays is 1.5, but must be a whole number from 1 to 8'],
-    ['too many relays', { relays: 9 }, 'relays is 9, but must be a whole number from 1 to 8'],
+    ['a relay count of 0', { relays: 0 }, 'relays is 0, but must be a whole number from 1 to 8'],
+    ['a fractional relay count', { relays: 1.5 }, 'relays is 1.5, but must be a whole number from 1 to 8'],
+    ['a relay count above 8', { relays: 9 }, 'relays is 9, but must be a whole number from 1 to 8'],
     [
-      'too little concurrency for two overlapping passes',
+      'too little reserved concurrency for two overlapping runs',
       { reservedConcurrency: 1 },
       'reservedConcurrency is 1, but the relay running for up to 90 s every 60 s may need 2 concurrent executions. Throttling would stall delivery. Set it to 2 or more, or omit it',
     ],
     [
-      'too little concurrency for the overlap of several',
+      'too little reserved concurrency for four relays',
       { relays: 4, reservedConcurrency: 7 },
       'reservedConcurrency is 7, but 4 relays running for up to 90 s every 60 s may need 8 concurrent executions. Throttling would stall delivery. Set it to 8 or more, or omit it',
     ],
@@ -103,55 +103,59 @@ describe("the construct's props in plain JavaScript", () => {
   const allowed = 'Valid properties: installation, cluster, databaseName, destinations, routes'
   const mistakes: readonly (readonly [mistake: string, changes: object, message: string])[] = [
     [
-      'no cluster',
+      'a missing cluster',
       { cluster: undefined },
       'cluster is missing. It must be a DatabaseCluster, a DatabaseInstance, or { clusterArn or endpoint, secret, database }',
     ],
     [
-      'an ARN for a cluster',
+      'an ARN instead of a cluster',
       { cluster: 'arn:aws:rds:eu-central-1:111122223333:cluster:shop' },
       'cluster must be a DatabaseCluster, a DatabaseInstance, or { clusterArn or endpoint, secret, database }. Received: "arn:aws:rds:eu-central-1:111122223333:cluster:shop"',
     ],
     [
-      'an ARN for a secret',
+      'an ARN instead of a secret',
       { cluster: { ...cluster, secret: secretArn } },
       `cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Received: "${secretArn}"`,
     ],
     [
-      'a password for a secret, which is shown to nobody',
+      'a password instead of a secret',
       { cluster: { ...cluster, secret: 'hush' } },
       'cluster.secret must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<ARN>"). Received: a string',
     ],
     [
-      'a name for the ARN of a cluster',
+      'a cluster name instead of its ARN',
       { cluster: { ...cluster, clusterArn: 'shop' } },
       'cluster.clusterArn must be the ARN of an Aurora cluster (arn:aws:rds:<region>:<account>:cluster:<name>). Received: "shop"',
     ],
     [
-      'a property of the cluster that there is not',
+      'an unknown cluster property',
       { cluster: { ...cluster, colour: 'blue' } },
       'cluster.colour is not a valid property. Remove it. Valid properties: clusterArn, secret, database',
     ],
-    ['a misspelt property', { destination: {} }, 'destination is not a valid property. Did you mean destinations?'],
-    ['a property that there is not', { colour: 'blue' }, `colour is not a valid property. Remove it. ${allowed}`],
+    ['a misspelled property', { destination: {} }, 'destination is not a valid property. Did you mean destinations?'],
+    ['an unknown property', { colour: 'blue' }, `colour is not a valid property. Remove it. ${allowed}`],
     [
-      'a property of the alarms that there is not',
+      'an unknown alarms property',
       { alarms: { colour: 'red' } },
       'alarms.colour is not a valid property. Remove it. Valid properties: backlogAge, relayErrors, topic, email, runbookUrl',
     ],
-    ['a number for a duration', { tick: 5 }, 'tick must be a Duration, such as Duration.minutes(5). Received: 5'],
+    [
+      'a number instead of a Duration',
+      { tick: 5 },
+      'tick must be a Duration, such as Duration.minutes(5). Received: 5',
+    ],
     [
       'an unknown profile',
       { profile: 'fast' },
       'profile must be one of "continuous", "drain", "on-demand". Received: "fast"',
     ],
     [
-      'an ARN for a queue',
+      'an ARN instead of a queue',
       { destinations: { orders: 'arn:aws:sqs:eu-central-1:111122223333:orders' } },
       'destinations.orders must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<ARN>"). Received: "arn:aws:sqs:eu-central-1:111122223333:orders"',
     ],
     [
-      "a webhook's URL, which may have a token, for a destination",
+      'a webhook URL instead of a destination',
       { destinations: { partner: 'https://example.com/hooks/token' } },
       'destinations.partner must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<ARN>"). Received: a string',
     ],

@@ -252,7 +252,7 @@ it("synthesis mentions a handler that keeps Lambda's default timeout", () => {
 it.each<[string, (stack: Stack) => object, number]>([
   ['a standard queue', () => ({}), 10],
   ['a FIFO queue', fifo, 1],
-  ['a standard queue behind a FIFO topic', (stack) => ({ ...fifo(stack), order: 'standard' }), 10],
+  ['a standard queue that subscribes to a FIFO topic', (stack) => ({ ...fifo(stack), order: 'standard' }), 10],
   ['a FIFO queue with a batchSize', (stack) => ({ ...fifo(stack), batchSize: 4 }), 4],
 ])('the event source mapping uses the appropriate batch size for %s', (_, buildOverrides, size) => {
   const { Properties } = resource(
@@ -271,7 +271,7 @@ it.each<[string, (stack: Stack) => object, RegExp]>([
     /5 attempts over 12 minutes.*retryFor.*six hours.*fifoWithoutMaxReceiveCount/,
   ],
   [
-    'attempts that outlast half of the retention',
+    'retries that take more than half of the retention period',
     (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 113 }),
     /maxReceiveCount is 113.*5400 s.*14 days.*at most 112.*attemptsOutlastRetention/,
   ],
@@ -282,7 +282,7 @@ it.each<[string, (stack: Stack) => object, RegExp]>([
   ],
   ['a reserved concurrency of 0', (stack) => withReservedConcurrency(stack, 0), /of 0, .*reservedConcurrencyTooLow/],
   [
-    'a pattern above the default quota',
+    'an event pattern above the default size quota',
     () => withEventTypes(64),
     /64 types.* 2065 characters.*2048 by default.*largeEventPattern/,
   ],
@@ -296,16 +296,19 @@ it.each<[string, (stack: Stack) => object, RegExp]>([
 })
 
 it.each<[string, (stack: Stack) => object]>([
-  ['a FIFO queue that chooses the default', (stack) => ({ ...fifo(stack), maxReceiveCount: 5 })],
-  ['attempts that take half of the retention', (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 112 })],
+  [
+    'a FIFO queue that explicitly sets the default maxReceiveCount',
+    (stack) => ({ ...fifo(stack), maxReceiveCount: 5 }),
+  ],
+  ['retries that take half of the retention period', (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 112 })],
   ['a reserved concurrency that equals maxConcurrency', (stack) => withReservedConcurrency(stack, 5)],
   [
     'a reserved concurrency that is known only at deployment',
     (stack) => withReservedConcurrency(stack, new CfnParameter(stack, 'Reserved', { type: 'Number' }).valueAsNumber),
   ],
-  ['63 types on a bus', () => withEventTypes(63)],
-  ['150 types on a topic', (stack) => ({ from: new Topic(stack, 'Topic'), ...withEventTypes(150) })],
-  ['a topic of another account', (stack) => ({ from: importTopic(stack, 'eu-central-1', '444455556666') })],
+  ['63 event types on a bus', () => withEventTypes(63)],
+  ['150 event types on a topic', (stack) => ({ from: new Topic(stack, 'Topic'), ...withEventTypes(150) })],
+  ['a topic in another account', (stack) => ({ from: importTopic(stack, 'eu-central-1', '444455556666') })],
   [
     'a topic whose ARN is known only at deployment',
     (stack) => ({ from: Topic.fromTopicArn(stack, 'Imported', Fn.importValue('orders')), order: 'standard' }),
@@ -329,7 +332,7 @@ it("synthesis warns if a function's queues together exceed a reserved concurrenc
   expect(getWarnings(stack)).toEqual([warning, warning])
 })
 
-it("synthesis warns if a created queue's attempts outlast half of its retention", () => {
+it("synthesis warns if a created queue's retries take more than half of its retention period", () => {
   const queue = (maxReceiveCount: number) => ({
     type: 'sqs',
     create: { maxReceiveCount, visibilityTimeoutSeconds: 3600 },
@@ -342,39 +345,49 @@ it("synthesis warns if a created queue's attempts outlast half of its retention"
   expect(getWarnings(stack)).toEqual([expect.stringMatching(/maxReceiveCount is 49.*4 days.*at most 48/)])
 })
 
-it.each<[string, (stack: Stack) => object]>([
-  ['batchSize must be at most 10. Received: 11', () => ({ batchSize: 11 })],
-  ['batchSize must be at least 1. Received: 0', () => ({ batchSize: 0 })],
-  ['lagThreshold must be a Duration', () => ({ lagThreshold: 600 })],
-  ['lagThreshold is 59 seconds, but must be at least 1 minute', () => ({ lagThreshold: Duration.seconds(59) })],
-  ['lagThreshold is 14 days, but must be', () => ({ lagThreshold: Duration.days(14) })],
+it.each<[string, string, (stack: Stack) => object]>([
+  ['a batchSize above 10', 'batchSize must be at most 10. Received: 11', () => ({ batchSize: 11 })],
+  ['a batchSize of 0', 'batchSize must be at least 1. Received: 0', () => ({ batchSize: 0 })],
+  ['a lagThreshold that is not a Duration', 'lagThreshold must be a Duration', () => ({ lagThreshold: 600 })],
   [
+    'a lagThreshold under one minute',
+    'lagThreshold is 59 seconds, but must be at least 1 minute',
+    () => ({ lagThreshold: Duration.seconds(59) }),
+  ],
+  ['a lagThreshold of 14 days', 'lagThreshold is 14 days, but must be', () => ({ lagThreshold: Duration.days(14) })],
+  [
+    'more event types than fit in an EventBridge pattern',
     'events has 128 types, resulting in a pattern of 4113 characters, but EventBridge allows at most 4096',
     () => withEventTypes(128),
   ],
   [
+    'more event types than an SNS filter policy allows',
     'events has 151 types, but an SNS filter policy allows at most 150',
     (stack) => ({ from: new Topic(stack, 'Topic'), ...withEventTypes(151) }),
   ],
   [
+    'a bus in another region',
     'from is a bus in region us-east-1, but must be in eu-central-1',
     (stack) => ({
       from: EventBus.fromEventBusArn(stack, 'Imported', 'arn:aws:events:us-east-1:111122223333:event-bus/shop'),
     }),
   ],
   [
+    'an alarm topic in another region',
     'alarmTopic is in us-east-1, but must be in eu-central-1',
     (stack) => ({ alarmTopic: importTopic(stack, 'us-east-1') }),
   ],
   [
+    'a function alias as the handler',
     'handler is the alias or version shop/Stock/Aliaslive, but must be the function itself',
     (stack) => ({ handler: createFunction(stack).addAlias('live') }),
   ],
   [
+    'a function version as the handler',
     'handler is the alias or version shop/Stock/CurrentVersion',
     (stack) => ({ handler: createFunction(stack).currentVersion }),
   ],
-])('synthesis fails with "%s"', (message, buildOverrides) => {
+])('synthesis rejects %s', (_, message, buildOverrides) => {
   expect(() => synthesizeConsumer(buildOverrides)).toThrow(message)
 })
 

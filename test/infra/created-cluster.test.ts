@@ -175,10 +175,14 @@ describe('a MySQL cluster that the stack creates', () => {
   })
 
   it.each([
-    [{ engine: 'aurora-mysql' }, 1],
-    [{ engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.14.0' }, 0],
-    [{ engine: 'aurora-postgresql' }, 0],
-  ])('reports the end of support only for the default MySQL version: %j', (create, count) => {
+    ['gets an end-of-support notice with the default version', { engine: 'aurora-mysql' }, 1],
+    [
+      'gets no end-of-support notice with version 3.14.0',
+      { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.14.0' },
+      0,
+    ],
+    ['gets no end-of-support notice if the engine is changed to PostgreSQL', { engine: 'aurora-postgresql' }, 0],
+  ])('%s', (_, create, count) => {
     const stack = exampleStack({ cluster: { create, database: 'orders' } })
     expect(Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('February 17, 2027'))).toHaveLength(count)
   })

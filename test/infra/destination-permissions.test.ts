@@ -20,7 +20,7 @@ describe('a KMS alias', () => {
   }
 
   it.each([
-    ['of the app', key.addAlias('shop'), { resources: [key.keyArn] }],
+    ['created by the app', key.addAlias('shop'), { resources: [key.keyArn] }],
     ['imported by name', Alias.fromAliasName(stack, 'ByName', 'alias/shop'), byCondition],
     ['imported by ARN', Key.fromKeyArn(stack, 'ByArn', `${prefix}:alias/shop`), byCondition],
   ])('%s grants access to its target key for queues, topics and secrets', (id, alias, expected) => {

@@ -226,31 +226,34 @@ describe("a service's security group", () => {
 })
 
 describe('an RDS Proxy', () => {
-  it.each([false, true])("gets the users' secrets, which stop alternating (IAM authentication: %s)", (iamAuth) => {
-    const stack = otherStack()
-    const cluster = createInstance(stack)
-    createOutbox(stack, { cluster, proxy: createProxy(cluster, { iamAuth }) })
-    const template = lintedTemplate(stack, iamAuth ? 'proxy-iam' : 'proxy')
-    const auth = resource(template, 'AWS::RDS::DBProxy', 'Database').Properties.Auth as readonly unknown[]
-    const users = /OutboxUsers(Relay|Cleanup|Monitor)/g
+  it.each([false, true])(
+    "gets the users' secrets, whose rotation no longer alternates users (IAM authentication: %s)",
+    (iamAuth) => {
+      const stack = otherStack()
+      const cluster = createInstance(stack)
+      createOutbox(stack, { cluster, proxy: createProxy(cluster, { iamAuth }) })
+      const template = lintedTemplate(stack, iamAuth ? 'proxy-iam' : 'proxy')
+      const auth = resource(template, 'AWS::RDS::DBProxy', 'Database').Properties.Auth as readonly unknown[]
+      const users = /OutboxUsers(Relay|Cleanup|Monitor)/g
 
-    expect(auth).toMatchObject(Array.from({ length: 4 }, () => ({ IAMAuth: iamAuth ? 'REQUIRED' : 'DISABLED' })))
-    expect(JSON.stringify(auth).match(users)).toHaveLength(3)
-    expect(
-      JSON.stringify(findRoleStatements(template, 'DatabaseProxyIAM', 'GetSecretValue')).match(users),
-    ).toHaveLength(3)
-    expect(getDatabaseUrl(template, 'Relay')).toMatch(/DatabaseProxy.*:5432\/shop/)
-    expect(getDatabaseUrl(template, 'Relay').includes('auth=iam')).toBe(iamAuth)
-    expect(findRoleStatements(template, 'OutboxRelay', '/shop_outbox_relay"')).toMatchObject(
-      iamAuth ? [{ Action: 'rds-db:connect' }] : [],
-    )
-    expect(getDatabaseUrl(template, 'Migrate')).not.toMatch(/Proxy|iam/)
-    expect(getFunctionEnvironment(template, 'OutboxMigrateFunction').OUTBOX_ROTATION_STRATEGY).toBe('single-user')
-    expect(getIngressRules(template)).toEqual([
-      'DatabaseProxyProxySecurityGroup 5432',
-      'DatabaseSecurityGroup Database',
-    ])
-  })
+      expect(auth).toMatchObject(Array.from({ length: 4 }, () => ({ IAMAuth: iamAuth ? 'REQUIRED' : 'DISABLED' })))
+      expect(JSON.stringify(auth).match(users)).toHaveLength(3)
+      expect(
+        JSON.stringify(findRoleStatements(template, 'DatabaseProxyIAM', 'GetSecretValue')).match(users),
+      ).toHaveLength(3)
+      expect(getDatabaseUrl(template, 'Relay')).toMatch(/DatabaseProxy.*:5432\/shop/)
+      expect(getDatabaseUrl(template, 'Relay').includes('auth=iam')).toBe(iamAuth)
+      expect(findRoleStatements(template, 'OutboxRelay', '/shop_outbox_relay"')).toMatchObject(
+        iamAuth ? [{ Action: 'rds-db:connect' }] : [],
+      )
+      expect(getDatabaseUrl(template, 'Migrate')).not.toMatch(/Proxy|iam/)
+      expect(getFunctionEnvironment(template, 'OutboxMigrateFunction').OUTBOX_ROTATION_STRATEGY).toBe('single-user')
+      expect(getIngressRules(template)).toEqual([
+        'DatabaseProxyProxySecurityGroup 5432',
+        'DatabaseSecurityGroup Database',
+      ])
+    },
+  )
 
   it('is left unchanged, with a warning, if it belongs to another stack', () => {
     const data = otherStack()
@@ -306,7 +309,7 @@ describe('subnets without NAT', () => {
         },
       }),
     ],
-  ])('need, with the Data API and no migration: %s', (needs, changes) => {
+  ])('are reported as needing these endpoints with the Data API and no migration: %s', (needs, changes) => {
     const stack = otherStack()
     new OutboxRelay(
       stack,
@@ -332,27 +335,51 @@ describe('invalid direct connections', () => {
       ...changes,
     })
 
-  it.each<[string, (stack: Stack) => object]>([
+  it.each<[string, string, (stack: Stack) => object]>([
     [
+      'an RDS instance without connection set to "direct"',
       'only Aurora supports the Data API: set connection to "direct"',
       (stack) => ({ cluster: createInstance(stack), connection: undefined }),
     ],
     [
+      'a MariaDB instance',
       'whose engine is mariadb',
       (stack) => ({ cluster: createInstance(stack, undefined, DatabaseInstanceEngine.MARIADB) }),
     ],
-    ['Pass it as proxy', (stack) => ({ cluster: createProxy(createInstance(stack)) })],
-    ['cluster.endpoint is missing', () => ({})],
-    ['cluster.clusterArn is missing', (stack) => ({ cluster: byAddress(stack), connection: 'direct-migration' })],
-    ['cluster.endpoint.host must be a host name', (stack) => ({ cluster: byAddress(stack, { host: 'db:3306' }) })],
-    ['imported without its engine', (stack) => ({ cluster: importCluster(stack) })],
     [
+      'a proxy that is passed as the cluster',
+      'Pass it as proxy',
+      (stack) => ({ cluster: createProxy(createInstance(stack)) }),
+    ],
+    ['a cluster without an endpoint', 'cluster.endpoint is missing', () => ({})],
+    [
+      'direct-migration without a cluster ARN',
+      'cluster.clusterArn is missing',
+      (stack) => ({ cluster: byAddress(stack), connection: 'direct-migration' }),
+    ],
+    [
+      'a host name that includes a port',
+      'cluster.endpoint.host must be a host name',
+      (stack) => ({ cluster: byAddress(stack, { host: 'db:3306' }) }),
+    ],
+    [
+      'a cluster that is imported without its engine',
+      'imported without its engine',
+      (stack) => ({ cluster: importCluster(stack) }),
+    ],
+    [
+      'a cluster that is imported without its endpoint',
       'imported without its endpoint',
       (stack) => ({ cluster: importCluster(stack, { engine: DatabaseClusterEngine.AURORA_MYSQL }) }),
     ],
-    ['vpc must be a VPC', () => ({ vpc: 'vpc-01234567' })],
-    ['vpc is missing, but vpcSubnets is set', (stack) => ({ cluster: byAddress(stack), vpcSubnets })],
+    ['a VPC ID instead of a VPC', 'vpc must be a VPC', () => ({ vpc: 'vpc-01234567' })],
     [
+      'vpcSubnets without a VPC',
+      'vpc is missing, but vpcSubnets is set',
+      (stack) => ({ cluster: byAddress(stack), vpcSubnets }),
+    ],
+    [
+      'public subnets',
       'selects public subnets',
       (stack) => ({
         cluster: byAddress(stack),
@@ -361,13 +388,14 @@ describe('invalid direct connections', () => {
       }),
     ],
     [
+      'a proxy whose defaultAuthScheme is IAM_AUTH',
       'has defaultAuthScheme IAM_AUTH',
       (stack) => {
         const cluster = createInstance(stack)
         return { cluster, proxy: createProxy(cluster, { defaultAuthScheme: DefaultAuthScheme.IAM_AUTH }) }
       },
     ],
-  ])('synthesis fails with "%s"', (message, changes) => {
+  ])('synthesis rejects %s', (_, message, changes) => {
     const stack = otherStack()
     const props = buildOutboxProps(stack, { connection: 'direct', databaseName: 'shop', ...changes(stack) })
 
@@ -375,10 +403,18 @@ describe('invalid direct connections', () => {
   })
 
   it.each([
-    ['the new cluster is in another VPC', { network }],
-    ['so there is no migration', { schemaManagement: 'managed-elsewhere' }],
-    ['has both endpoint', { cluster: { create: {}, endpoint, database: 'shop' } }],
-  ])('synthesis of a configuration file fails with "%s"', (message, changes) => {
+    ['a new cluster in a different VPC from the functions', 'the new cluster is in another VPC', { network }],
+    [
+      'direct-migration for a schema that is managed elsewhere',
+      'so there is no migration',
+      { schemaManagement: 'managed-elsewhere' },
+    ],
+    [
+      'both cluster.endpoint and cluster.create',
+      'has both endpoint',
+      { cluster: { create: {}, endpoint, database: 'shop' } },
+    ],
+  ])('synthesis rejects a configuration file with %s', (_, message, changes) => {
     expect(() =>
       exampleStack({ cluster: { create: {}, database: 'shop' }, connection: 'direct-migration', ...changes }),
     ).toThrow(message)

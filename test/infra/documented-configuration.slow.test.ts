@@ -84,19 +84,23 @@ describe("the manual's JSON configuration examples", () => {
 
 describe('the documented timing ranges', () => {
   it.each([
-    { tickMinutes: 13, relay: { passSeconds: 795 } },
-    { tickMinutes: 60, profile: 'drain', alarms: {} },
-    { relay: { requestTimeoutMs: 7999 } },
-    { relay: { requestTimeoutMs: 30_000, leaseSeconds: 49 } },
-    { relay: { leaseSeconds: 11 } },
-  ])('allow %j', (changes) => {
+    ['a 13-minute schedule interval with 795-second runs', { tickMinutes: 13, relay: { passSeconds: 795 } }],
+    ['a 60-minute schedule interval with the drain profile', { tickMinutes: 60, profile: 'drain', alarms: {} }],
+    ['a request timeout of 7,999 ms with the default lease', { relay: { requestTimeoutMs: 7999 } }],
+    ['a 30-second request timeout with a 49-second lease', { relay: { requestTimeoutMs: 30_000, leaseSeconds: 49 } }],
+    ['an 11-second lease', { relay: { leaseSeconds: 11 } }],
+  ])('allow %s', (_, changes) => {
     expect(() => exampleStack(changes)).not.toThrow()
   })
 
   it.each([
-    [{ tickMinutes: 14 }, 'from 1 to 13. For a longer interval, use the "drain" profile'],
-    [{ relay: { leaseSeconds: 10 } }, 'Reduce it or increase relay.leaseSeconds'],
-  ])('reject %j with advice that works', (changes, advice) => {
+    [
+      'a 14-minute schedule interval',
+      { tickMinutes: 14 },
+      'from 1 to 13. For a longer interval, use the "drain" profile',
+    ],
+    ['a 10-second lease', { relay: { leaseSeconds: 10 } }, 'Reduce it or increase relay.leaseSeconds'],
+  ])('reject %s and suggest a fix', (_, changes, advice) => {
     expect(() => exampleStack(changes)).toThrow(advice)
   })
 })

@@ -68,7 +68,7 @@ describe('brokers and webhooks in the configuration file', () => {
     expect(JSON.stringify(template)).not.toContain('{{resolve:')
   })
 
-  it('open each port once', () => {
+  it('open each security group port only once', () => {
     expect(getIngressRules(template)).toEqual([
       'sg-0aaaaaaaaaaaaaaaa 5432',
       'sg-0bbbbbbbbbbbbbbbb 9096',
@@ -91,9 +91,17 @@ describe('brokers and webhooks in the configuration file', () => {
   })
 
   it.each([
-    [/^destinations.one.secretEnv cannot be deployed.*set secretArn/, { type: 'webhook', url, secretEnv: 'KEY' }],
-    [/^network is missing, but destinations.one has a security group/, { ...scram, securityGroupId: 'sg-aaaaaaaa' }],
-  ])('are rejected with the error %s', (message, one) => {
+    [
+      'secretEnv instead of secretArn',
+      /^destinations.one.secretEnv cannot be deployed.*set secretArn/,
+      { type: 'webhook', url, secretEnv: 'KEY' },
+    ],
+    [
+      'a security group but no network',
+      /^network is missing, but destinations.one has a security group/,
+      { ...scram, securityGroupId: 'sg-aaaaaaaa' },
+    ],
+  ])('are rejected if they have %s', (_, message, one) => {
     expect(() => exampleStack({ destinations: { one }, routes: undefined })).toThrow(message)
   })
 })
@@ -130,13 +138,21 @@ describe('brokers and webhooks in the construct', () => {
   })
 
   it.each([
-    ['url must not contain a username or password', { url: `https://me:hunter2@${Fn.importValue('Host')}` }],
-    ['url must be an https:// URL', { url: 'http://example.com/hunter2' }],
-    ['Set allowHttp to true', { url: `http://${Fn.importValue('Host')}/hunter2` }],
-    ['secret must be a CDK secret', { url, secret: 'hunter2' }],
-    ['secretEnv is not a prop of OutboxDestination.webhook. Use secret', { url, secretEnv: 'KEY' }],
-    ['Did you mean format?', { url, fromat: 'raw' }],
-  ])('are rejected without revealing credentials: %s', (message, props) => {
+    [
+      'a URL that contains a password',
+      'url must not contain a username or password',
+      { url: `https://me:hunter2@${Fn.importValue('Host')}` },
+    ],
+    ['an HTTP URL', 'url must be an https:// URL', { url: 'http://example.com/hunter2' }],
+    [
+      'an HTTP URL with a deploy-time host',
+      'Set allowHttp to true',
+      { url: `http://${Fn.importValue('Host')}/hunter2` },
+    ],
+    ['a string as the secret', 'secret must be a CDK secret', { url, secret: 'hunter2' }],
+    ['secretEnv', 'secretEnv is not a prop of OutboxDestination.webhook. Use secret', { url, secretEnv: 'KEY' }],
+    ['a misspelled prop', 'Did you mean format?', { url, fromat: 'raw' }],
+  ])('reject %s without revealing credentials', (_, message, props) => {
     const create = (): OutboxDestination => OutboxDestination.webhook(props as WebhookDestinationProps)
 
     expect(create).toThrow(message)

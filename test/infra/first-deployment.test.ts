@@ -41,33 +41,41 @@ describe('the message that nothing subscribes to the alarm topic', () => {
   }
 
   it.each<[string, number, (stack: Stack) => unknown]>([
-    ['the default', 1, createOutbox],
+    ['appears by default', 1, createOutbox],
     [
-      'a subscriber in another account',
+      'appears if only a topic in another account has a subscriber',
       1,
       (stack) => [createCrossAccountTopic(stack).addSubscription(email), createOutbox(stack)],
     ],
     [
-      'a chat channel in another account',
+      'appears if only a topic in another account has a chat channel',
       1,
       (stack) => [createSlackChannel(createCrossAccountTopic(stack)), createOutbox(stack)],
     ],
     [
-      "another topic's subscriber",
+      'appears if only another topic has a subscriber',
       1,
       (stack) => [createOutbox(stack), new Topic(stack, 'Other').addSubscription(email)],
     ],
     [
-      "another topic's chat channel",
+      'appears if only another topic has a chat channel',
       1,
       (stack) => [createOutbox(stack), createSlackChannel(new Topic(stack, 'Other'))],
     ],
-    ['alarms.email', 0, (stack) => createOutbox(stack, { alarms: { email: 'on-call@example.com' } })],
-    ['alarms.topic', 0, (stack) => createOutbox(stack, { alarms: { topic: new Topic(stack, 'Own') } })],
-    ['addSubscription', 0, (stack) => createOutbox(stack).alarmTopic.addSubscription(email)],
-    ['a chat channel', 0, (stack) => createSlackChannel(createOutbox(stack).alarmTopic)],
-    ['a subscription in another stack', 0, subscribeLater],
-  ])('appears with %s %i times', (_, count, build) => {
+    [
+      'does not appear if alarms.email is set',
+      0,
+      (stack) => createOutbox(stack, { alarms: { email: 'on-call@example.com' } }),
+    ],
+    [
+      'does not appear if alarms.topic is set',
+      0,
+      (stack) => createOutbox(stack, { alarms: { topic: new Topic(stack, 'Own') } }),
+    ],
+    ['does not appear after addSubscription', 0, (stack) => createOutbox(stack).alarmTopic.addSubscription(email)],
+    ['does not appear if a chat channel subscribes', 0, (stack) => createSlackChannel(createOutbox(stack).alarmTopic)],
+    ['does not appear if another stack subscribes', 0, subscribeLater],
+  ])('%s', (_, count, build) => {
     const stack = otherStack()
     build(stack)
 
@@ -81,7 +89,7 @@ describe('the message about a partial ARN', () => {
   const importSecretByName = (stack: Stack, name: string) => Secret.fromSecretNameV2(stack, 'Login', name)
 
   it.each<[string, (stack: Stack, secret: ISecret) => unknown]>([
-    ["the master's secret", useAsMasterSecret],
+    ["the master user's secret", useAsMasterSecret],
     [
       'the secret of an imported cluster',
       (stack, secret) => {
@@ -91,7 +99,7 @@ describe('the message about a partial ARN', () => {
       },
     ],
     [
-      "a DataApiUser's master",
+      "the master user's secret of a DataApiUser",
       (stack, secret) =>
         new DataApiUser(stack, 'User', { cluster: { clusterArn, secret, database: 'shop' }, role: 'stock' }),
     ],
@@ -115,14 +123,22 @@ describe('the message about a partial ARN', () => {
   })
 
   it.each<[string, number, (stack: Stack) => ISecret]>([
-    ['a name that cannot be taken for a suffix', 0, (stack) => importSecretByName(stack, 'shop/db-admin')],
     [
-      'a name that is known only at deployment',
+      'does not appear for a secret name whose ending cannot be mistaken for an ARN suffix',
+      0,
+      (stack) => importSecretByName(stack, 'shop/db-admin'),
+    ],
+    [
+      'appears for a secret name that is known only at deployment',
       1,
       (stack) => importSecretByName(stack, new CfnParameter(stack, 'Name').valueAsString),
     ],
-    ['a secret of the app', 0, (stack) => new Secret(stack, 'Login', { secretName: 'shop/db-master' })],
-  ])('appears for %s %i times', (_, count, createSecret) => {
+    [
+      'does not appear for a secret that the app creates',
+      0,
+      (stack) => new Secret(stack, 'Login', { secretName: 'shop/db-master' }),
+    ],
+  ])('%s', (_, count, createSecret) => {
     const stack = otherStack()
     useAsMasterSecret(stack, createSecret(stack))
 
@@ -184,13 +200,18 @@ describe("the cluster's Data API setting", () => {
     resource.addPropertyOverride('EnableHttpEndpoint', value)
 
   it.each<[string, boolean, (resource: rds.CfnDBCluster) => void, string]>([
-    ['set by an aspect', false, (resource) => void (resource.enableHttpEndpoint = true), 'accepted'],
-    ['set by an override', false, override(true), 'accepted'],
-    ['set by a condition', false, override({ 'Fn::If': ['IsOn', true, false] }), 'accepted'],
-    ['asked for, and left to something else', true, override(undefined), 'accepted'],
-    ['left off', false, () => undefined, 'Add "enableDataApi: true"'],
-    ['asked for, and switched off by an override', true, override(false), 'sets EnableHttpEndpoint to false'],
-  ])('is read from the final cluster: %s', (_, prop, change, outcome) => {
+    ['is accepted if an aspect enables it', false, (resource) => void (resource.enableHttpEndpoint = true), 'accepted'],
+    ['is accepted if an override enables it', false, override(true), 'accepted'],
+    ['is accepted if it depends on a condition', false, override({ 'Fn::If': ['IsOn', true, false] }), 'accepted'],
+    ['is accepted if the prop enables it and an override removes it', true, override(undefined), 'accepted'],
+    ['is rejected if nothing enables it', false, () => undefined, 'Add "enableDataApi: true"'],
+    [
+      'is rejected if the prop enables it and an override disables it',
+      true,
+      override(false),
+      'sets EnableHttpEndpoint to false',
+    ],
+  ])('%s', (_, prop, change, outcome) => {
     expect(synthesize(prop, change)).toContain(outcome)
   })
 })

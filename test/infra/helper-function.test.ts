@@ -45,20 +45,20 @@ test('the helper has enough memory for a full vCPU by default', () => {
   expect(getFunctionProperties(template, 'OutboxHelper').MemorySize).toBe(1769)
 })
 
-test.each([{ relay: { maxHelpers: 0 } }, { reservedConcurrency: 2 }])(
-  'with %j no function needs more than 512 MB',
-  (changes) => {
-    const functions = Object.values(
-      getResourcesByType(exampleTemplate({ ...changes, canary: 'on' }), 'AWS::Lambda::Function'),
-    )
-    expect(functions.map(({ Properties }) => Properties.MemorySize)).toEqual([256, 256, 256, 256, 256, 256])
-  },
-)
+test.each([
+  ['maxHelpers is 0', { relay: { maxHelpers: 0 } }],
+  ['the reserved concurrency leaves no room for helpers', { reservedConcurrency: 2 }],
+])('every function has 256 MB if %s', (_, changes) => {
+  const functions = Object.values(
+    getResourcesByType(exampleTemplate({ ...changes, canary: 'on' }), 'AWS::Lambda::Function'),
+  )
+  expect(functions.map(({ Properties }) => Properties.MemorySize)).toEqual([256, 256, 256, 256, 256, 256])
+})
 
 test.each([
-  [0, { Ref: 'Memory' }],
-  [1, 1769],
-])("with %i helpers and the relay's memory from a parameter, the helper has %j", (maxHelpers, expected) => {
+  ['uses that parameter when maxHelpers is 0', 0, { Ref: 'Memory' }],
+  ['has 1,769 MB when maxHelpers is 1', 1, 1769],
+])("if the relay's memory is a parameter, the helper %s", (_, maxHelpers, expected) => {
   const stack = otherStack()
   const relayMemory = Size.mebibytes(new CfnParameter(stack, 'Memory', { type: 'Number' }).valueAsNumber)
   const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { relayMemory, relay: { maxHelpers } }))
@@ -102,11 +102,11 @@ test("the helper inherits the relay's settings from props, methods, aspects and 
 })
 
 test.each([
-  [{}, 4],
-  [{ reservedConcurrency: 2 }, 0],
-  [{ reservedConcurrency: 5, relays: 2 }, 1],
-  [{ reservedConcurrency: 100 }, 4],
-  [{ reservedConcurrency: 2, relay: { maxHelpers: 8 } }, 8],
-])('%j allows %i helpers', (props, helpers) => {
+  ['4 by default', {}, 4],
+  ['0 with a reserved concurrency of 2', { reservedConcurrency: 2 }, 0],
+  ['1 with two relays and a reserved concurrency of 5', { reservedConcurrency: 5, relays: 2 }, 1],
+  ['4 with a reserved concurrency of 100', { reservedConcurrency: 100 }, 4],
+  ['used as specified regardless of the reserved concurrency', { reservedConcurrency: 2, relay: { maxHelpers: 8 } }, 8],
+])('maxHelpers is %s', (_, props, helpers) => {
   expect(resolveTiming(buildOutboxProps(otherStack(), props)).tuning.maxHelpers).toBe(helpers)
 })

@@ -26,8 +26,8 @@ const env = { account: '111122223333', region: 'eu-central-1' }
 const KEY_ARN = 'arn:aws:kms:eu-central-1:111122223333:key/1234abcd'
 
 const keys = {
-  'of the same stack': (stack: cdk.Stack) => new Key(stack, 'Key'),
-  'of an earlier stack': (stack: cdk.Stack) => new Key(new cdk.Stack(stack.node.root, 'Keys', { env }), 'Key'),
+  'in the same stack': (stack: cdk.Stack) => new Key(stack, 'Key'),
+  'in an earlier stack': (stack: cdk.Stack) => new Key(new cdk.Stack(stack.node.root, 'Keys', { env }), 'Key'),
   'that is imported': (stack: cdk.Stack) => Key.fromKeyArn(stack, 'Key', KEY_ARN),
   'that AWS manages': (stack: cdk.Stack) => Alias.fromAliasName(stack, 'Key', 'alias/aws/sqs'),
 } satisfies Record<string, (stack: cdk.Stack) => IKey>
@@ -113,15 +113,27 @@ const usesKey = (stack: cdk.Stack, role: string, action: string): boolean =>
 
 /** The levels of the messages for each kind of key, in the order of `keys`. */
 type Row = readonly [Way, string, string, string, string]
+const MESSAGE_LABELS: Readonly<Record<string, string>> = {
+  '': 'no message',
+  info: 'an info message',
+  'info info': 'two info messages',
+  'info info info': 'three info messages',
+  warning: 'a warning',
+  'warning info': 'a warning and an info message',
+}
 const buildCases = (rows: readonly Row[]) =>
   rows.flatMap(([way, ...levels]) =>
-    Object.entries(keys).map(([kind, keyIn], index) => ({ way, kind, keyIn, expected: levels[index] })),
+    Object.entries(keys).map(([kind, keyIn], index) => {
+      const expected = levels[index]!
+      const label = `${MESSAGE_LABELS[expected] ?? expected} if ${way} sets a KMS key ${kind}`
+      return [label, { way, kind, keyIn, expected }] as const
+    }),
   )
 
 describe.each([
   ['bus', 'events.amazonaws.com'],
   ['topic', 'sns.amazonaws.com'],
-] as const)('a consumer behind a %s', (source, service) => {
+] as const)('a consumer of a %s', (source, service) => {
   it.each(
     buildCases([
       ['a prop', '', '', 'info', 'refused'],
@@ -129,8 +141,8 @@ describe.each([
       // The second message is about the handler.
       ['an aspect', 'warning info', 'warning info', 'info info', 'warning'],
       ['an escape hatch', 'warning info', 'warning info', 'info info', 'warning'],
-    ]).filter(({ expected }) => expected !== 'refused'),
-  )('has the message levels $expected if $way sets a key $kind', ({ way, keyIn, expected }) => {
+    ]).filter(([, { expected }]) => expected !== 'refused'),
+  )('gets %s', (_, { way, keyIn, expected }) => {
     const stack = otherStack()
     const key = keyIn(stack)
 
@@ -147,9 +159,9 @@ describe.each([
 
   it.each(
     (['an aspect', 'an escape hatch'] as const).flatMap((way) =>
-      (['of the same stack', 'of an earlier stack'] as const).map((kind) => [way, kind] as const),
+      (['in the same stack', 'in an earlier stack'] as const).map((kind) => [way, kind] as const),
     ),
-  )('works with %s and a key %s once that is its encryptionKey', (way, kind) => {
+  )('can use a key that is set by %s and defined %s if it is also the encryptionKey', (way, kind) => {
     const stack = otherStack()
     const key = keys[kind](stack)
     encrypt(stack, way, key, () => createConsumer(stack, source, key))
@@ -190,7 +202,7 @@ describe('a consumer', () => {
 
   it('accepts a key from an earlier stack if the bus ARN is a parameter', () => {
     const stack = otherStack()
-    const key = keys['of an earlier stack'](stack)
+    const key = keys['in an earlier stack'](stack)
     createConsumer(
       stack,
       EventBus.fromEventBusArn(stack, 'Bus', new cdk.CfnParameter(stack, 'BusArn').valueAsString),
@@ -227,22 +239,34 @@ describe('a consumer', () => {
   })
 
   it.each<[string, string, object]>([
-    ['names the service', '', { principals: [sns], actions: requiredActions }],
-    ['names the topic', '', { principals: [sns], actions: requiredActions, conditions: forTopic('orders') }],
-    ['names another topic', 'info', { principals: [sns], actions: requiredActions, conditions: forTopic('invoices') }],
-    ['lacks an action', 'info', { principals: [sns], actions: ['kms:Decrypt'] }],
-    ['admits anybody', 'info', { principals: [new AnyPrincipal()], actions: requiredActions }],
+    ['no message if its key policy allows SNS', '', { principals: [sns], actions: requiredActions }],
     [
-      'only denies something to anybody',
+      'no message if its key policy allows its topic',
+      '',
+      { principals: [sns], actions: requiredActions, conditions: forTopic('orders') },
+    ],
+    [
+      'an info message if its key policy only allows another topic',
+      'info',
+      { principals: [sns], actions: requiredActions, conditions: forTopic('invoices') },
+    ],
+    ['an info message if its key policy is missing an action', 'info', { principals: [sns], actions: ['kms:Decrypt'] }],
+    [
+      'an info message if its key policy allows any principal',
+      'info',
+      { principals: [new AnyPrincipal()], actions: requiredActions },
+    ],
+    [
+      'a warning if its key policy only adds a Deny statement',
       'warning',
       { effect: 'Deny', principals: [new AnyPrincipal()], actions: ['kms:DisableKey'] },
     ],
     [
-      'names another service',
+      'a warning if its key policy only allows another service',
       'warning',
       { principals: [new ServicePrincipal('events.amazonaws.com')], actions: requiredActions },
     ],
-  ])('whose key policy %s gets the message level "%s"', (_, level, statement) => {
+  ])('gets %s', (_, level, statement) => {
     const stack = otherStack()
     const key = new Key(stack, 'Key')
     key.addToResourcePolicy(new PolicyStatement({ resources: ['*'], ...statement }))
@@ -253,9 +277,13 @@ describe('a consumer', () => {
   })
 
   it.each<[string, unknown, string]>([
-    ['an intrinsic function', { 'Fn::ImportValue': 'key' }, 'info info'],
-    ['no value', cdk.Aws.NO_VALUE, ''],
-  ])('gets the expected message levels if its key is overridden with %s', (_, value, levels) => {
+    [
+      'two info messages if its key is overridden with an intrinsic function',
+      { 'Fn::ImportValue': 'key' },
+      'info info',
+    ],
+    ['no message if its key is overridden with AWS::NoValue', cdk.Aws.NO_VALUE, ''],
+  ])('gets %s', (_, value, levels) => {
     const stack = otherStack()
     for (const cfnResource of findQueuesAndTopics(createConsumer(stack, 'bus'))) {
       cfnResource.addPropertyOverride('KmsMasterKeyId', value)
@@ -264,7 +292,7 @@ describe('a consumer', () => {
     expect(getMessageLevels(stack, /key/)).toBe(levels)
   })
 
-  it('can acknowledge the warning', () => {
+  it('can acknowledge the warning about its KMS key', () => {
     const stack = otherStack()
     const consumer = encrypt(stack, 'an aspect', keys['that AWS manages'](stack), () => createConsumer(stack, 'bus'))
     cdk.Annotations.of(consumer).acknowledgeWarning('aurora-outbox-relay:consumerQueueKey')
@@ -273,18 +301,22 @@ describe('a consumer', () => {
   })
 })
 
-describe.each(['created', 'given'])('an alarm topic that is %s', (origin) => {
+describe.each(['created', 'provided by the app'])('an alarm topic that is %s', (origin) => {
   const createAlarmTopic = (stack: cdk.Stack, masterKey: IKey | undefined) =>
-    resolveAlarmTopic(stack, 'Alarms', origin === 'given' ? { topic: new Topic(stack, 'Topic', { masterKey }) } : {})
+    resolveAlarmTopic(
+      stack,
+      'Alarms',
+      origin === 'provided by the app' ? { topic: new Topic(stack, 'Topic', { masterKey }) } : {},
+    )
 
   it.each(
     buildCases([
-      ...(origin === 'given' ? [['a prop', '', '', 'warning', 'warning'] as const] : []),
+      ...(origin === 'provided by the app' ? [['a prop', '', '', 'warning', 'warning'] as const] : []),
       ['an injector', '', '', 'warning', 'warning'],
       ['an aspect', 'warning', 'warning', 'info', 'warning'],
       ['an escape hatch', 'warning', 'warning', 'info', 'warning'],
     ]),
-  )('has the message levels $expected if $way sets a key $kind', ({ way, keyIn, expected }) => {
+  )('gets %s', (_, { way, keyIn, expected }) => {
     const stack = otherStack()
     const key = keyIn(stack)
 
@@ -323,7 +355,7 @@ describe('the destinations and the queue of failed invocations', () => {
       ['an aspect', 'info info info', 'info info info', 'info info info', ''],
       ['an escape hatch', 'info info info', 'info info info', 'info info info', ''],
     ]),
-  )('have the message levels $expected if $way sets a key $kind', ({ way, kind, keyIn, expected }) => {
+  )('get %s', (_, { way, kind, keyIn, expected }) => {
     const stack = otherStack()
     encrypt(stack, way, keyIn(stack), (prop) => build(stack, prop))
     expect(getMessageLevels(stack, /destinations\.\w+ uses a KMS key set|failed invocations/)).toBe(expected)
@@ -334,7 +366,7 @@ describe('the destinations and the queue of failed invocations', () => {
     expect(Properties.SqsManagedSseEnabled).toBe(way === 'a prop' ? true : undefined)
   })
 
-  it.each(['of the same stack', 'of an earlier stack', 'that is imported'] as const)(
+  it.each(['in the same stack', 'in an earlier stack', 'that is imported'] as const)(
     'can use a key %s after the app adds the suggested grants',
     (kind) => {
       const synthesize = (calls: readonly string[]) => {
@@ -374,9 +406,9 @@ describe('the destinations and the queue of failed invocations', () => {
   })
 
   it.each([
-    ['not passed on', 'info'],
-    ['passed on', ''],
-  ])('for a Custom Event Bus whose overridden key is %s, the message level is "%s"', (state, level) => {
+    ["an info message if a Custom Event Bus's overridden key is not passed to eventBusV2", 'not passed on', 'info'],
+    ["no message if a Custom Event Bus's overridden key is passed to eventBusV2", 'passed on', ''],
+  ])('get %s', (_, state, level) => {
     const stack = otherStack()
     const [key, bus] = [new Key(stack, 'Key'), new CfnEventBus(stack, 'V2', { name: 'shop' })]
     createOutbox(stack, {

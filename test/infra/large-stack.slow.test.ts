@@ -56,7 +56,7 @@ function addedOneByOne(): Stack {
 it.each([
   ['created queues', created('sqs', { lagThresholdSeconds: 600 }), 310],
   ['created buses', created('eventbridge'), 210],
-  ['queues with a key each, added to the construct', addedOneByOne, 110],
+  ['individually added queues with separate KMS keys', addedOneByOne, 110],
 ])('1,000 routes to 100 %s stay within AWS quotas', (_, create, alarmCount) => {
   const stack = create()
   let alarms = 0

@@ -118,14 +118,23 @@ describe('the alarms', () => {
 })
 
 it.each([
-  [{ tickMinutes: 300 }, 'tickMinutes is 300 minutes, but the "on-demand" profile requires one of 60, 120,'],
-  [{ alarms: { backlogAgeSeconds: 60 } }, 'Set it to 180 s or more'],
-  [{ canary: 'on', canaryMinutes: 5 }, 'with the "on-demand" profile, the canary runs with the relay'],
   [
+    'a 300-minute schedule interval',
+    { tickMinutes: 300 },
+    'tickMinutes is 300 minutes, but the "on-demand" profile requires one of 60, 120,',
+  ],
+  ['a backlog threshold under 180 seconds', { alarms: { backlogAgeSeconds: 60 } }, 'Set it to 180 s or more'],
+  [
+    'a separate canary interval',
+    { canary: 'on', canaryMinutes: 5 },
+    'with the "on-demand" profile, the canary runs with the relay',
+  ],
+  [
+    'a Debezium destination',
     { destinations: { cdc: { type: 'debezium', topic: 'orders' } }, routes: undefined },
     'destinations.cdc is not supported with the "on-demand" profile',
   ],
-])('the on-demand profile rejects %j', (changes, message) => {
+])('the on-demand profile rejects %s', (_, changes, message) => {
   expect(String(catchExampleError({ profile: 'on-demand', alarms: {}, ...changes }))).toContain(message)
 })
 

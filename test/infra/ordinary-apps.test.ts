@@ -212,7 +212,7 @@ describe('several stacks', () => {
       },
     ],
     [
-      "in a stack that the relay's is declared to follow",
+      "in a stack that the relay's stack explicitly depends on",
       'tag',
       (app, shop) => {
         const [between, relay] = [createStack(app, 'Between'), createStack(app, 'Relay')]
@@ -240,7 +240,7 @@ describe('several stacks', () => {
       (_, shop) => addWriter(shop, createOutbox(createNestedStack(shop, 'Relay'), createClusterProps(shop))),
     ],
     [
-      "in a stack that refers to the relay's",
+      "in a stack that references the relay's stack",
       'ARN',
       (app, shop) => {
         const outbox = createOutbox(createStack(app, 'Relay'), createClusterProps(createStack(app, 'Data')))
@@ -299,7 +299,7 @@ describe('several stacks', () => {
   })
 })
 
-describe('governed roles', () => {
+describe('an app with restrictions on IAM roles', () => {
   /** Creates a stack whose outbox has every possible role. */
   function createGovernedStack(govern: (stack: cdk.Stack) => void, props: cdk.StackProps = {}) {
     const stack = createStack(temporaryApp(), 'Shop', props)
@@ -424,7 +424,7 @@ describe('governed roles', () => {
       (stack) => createOutbox(inject(stack, LambdaFunction, { vpc: isolatedVpc(stack) })),
     ],
     [
-      "a precreated role that another account's queue knows by its tag",
+      "a precreated role that another account's queue allows by tag",
       'precreatedRoleTag',
       (stack) => {
         iam.Role.customizeRoles(stack)
@@ -453,9 +453,9 @@ describe('governed roles', () => {
 })
 
 it.each([
-  [128, ['littleMemory']],
-  [192, []],
-])('a relay with %i MiB gets the warnings %j', (mebibytes, ids) => {
+  ['128 MiB gets a low memory warning', 128, ['littleMemory']],
+  ['192 MiB gets no warning', 192, []],
+])('a relay with %s', (_, mebibytes, ids) => {
   const stack = createStack(temporaryApp())
   createOutbox(stack, { relayMemory: cdk.Size.mebibytes(mebibytes) })
 

@@ -49,7 +49,7 @@ describe('addLagAlarm', () => {
     expect(JSON.stringify(getResourcesByType(template, 'AWS::CloudWatch::Dashboard'))).toContain('OutboxLagorders')
   })
 
-  it('notes its limitation only for a standard queue that is known to have no dead-letter queue', () => {
+  it("adds a note about the alarm's limits only for a standard queue that is known to have no DLQ", () => {
     const { stack, outbox, imported } = createShop()
     const deadLetterQueue = { queue: new Queue(stack, 'DeadLetters'), maxReceiveCount: 5 }
     const late = new Queue(stack, 'Late')
@@ -81,20 +81,38 @@ describe('addLagAlarm', () => {
     )
   })
 
-  it.each<[string, (outbox: OutboxRelay, queue: Queue) => unknown]>([
-    ['destination is "other", but must be one of: orders', (outbox, queue) => outbox.addLagAlarm('other', queue)],
-    ['queue must be a CDK queue', (outbox) => outbox.addLagAlarm('orders', 'billing' as never)],
-    ['lagThreshold must be a Duration', (outbox, queue) => outbox.addLagAlarm('orders', queue, 600 as never)],
+  it.each<[string, string, (outbox: OutboxRelay, queue: Queue) => unknown]>([
     [
+      'an unknown destination',
+      'destination is "other", but must be one of: orders',
+      (outbox, queue) => outbox.addLagAlarm('other', queue),
+    ],
+    [
+      'a string instead of a queue',
+      'queue must be a CDK queue',
+      (outbox) => outbox.addLagAlarm('orders', 'billing' as never),
+    ],
+    [
+      'a threshold that is not a Duration',
+      'lagThreshold must be a Duration',
+      (outbox, queue) => outbox.addLagAlarm('orders', queue, 600 as never),
+    ],
+    [
+      'a threshold under one minute',
       'is 59 seconds, but must be at least 1 minute',
       (outbox, queue) => outbox.addLagAlarm('orders', queue, Duration.seconds(59)),
     ],
     [
+      "a threshold equal to the queue's retention period",
       "less than the queue's retention period of 4 days",
       (outbox, queue) => outbox.addLagAlarm('orders', queue, Duration.days(4)),
     ],
-    ['was called twice for Shop/Billing', (outbox, queue) => [1, 2].map(() => outbox.addLagAlarm('orders', queue))],
-  ])('throws "%s"', (message, call) => {
+    [
+      'a second call for the same queue',
+      'was called twice for Shop/Billing',
+      (outbox, queue) => [1, 2].map(() => outbox.addLagAlarm('orders', queue)),
+    ],
+  ])('rejects %s', (_, message, call) => {
     const { stack, outbox } = createShop()
     expect(() => call(outbox, new Queue(stack, 'Billing'))).toThrow(message)
   })

@@ -26,6 +26,6 @@ it('the DebeziumLogDown alarm fires after one breaching measurement', () => {
   expect(evaluate(alarm, [0, 1], 'OK')).toBe('ALARM')
 })
 
-it('the migration gets the source, which the trigger needs', () => {
+it('the migration receives the event source for the Debezium trigger', () => {
   expect(getFunctionEnvironment(template, 'OutboxMigrate')).toMatchObject({ OUTBOX_SOURCE: 'urn:shop' })
 })

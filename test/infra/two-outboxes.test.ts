@@ -95,33 +95,60 @@ describe('the name of an installation', () => {
   const createStack = (id: string, props?: StackProps) => new Stack(temporaryApp(), id, { env, ...props })
 
   it.each<[stack: string, make: () => Stack, installation: string | undefined, isShared: boolean]>([
-    ['named by its id', () => createStack('ShopStaging'), undefined, false],
-    ['in a stage', () => new Stack(new Stage(temporaryApp(), 'Staging', { env }), 'Shop'), undefined, false],
-    ['with a name of its own', () => createStack('Shop', { stackName: 'shop-blue' }), undefined, true],
     [
-      'nested in one with a name',
+      'no warning about sharing between stages if the stack is named after its ID',
+      () => createStack('ShopStaging'),
+      undefined,
+      false,
+    ],
+    [
+      'no warning about sharing between stages if the stack is in a CDK Stage',
+      () => new Stack(new Stage(temporaryApp(), 'Staging', { env }), 'Shop'),
+      undefined,
+      false,
+    ],
+    [
+      'a warning about sharing between stages if the stack has an explicit stackName',
+      () => createStack('Shop', { stackName: 'shop-blue' }),
+      undefined,
+      true,
+    ],
+    [
+      'a warning about sharing between stages if the parent stack has an explicit stackName',
       () => new NestedStack(createStack('Shop', { stackName: 'shop-blue' }), 'Events'),
       undefined,
       true,
     ],
-    ['whose name alone has the stage', () => createStack('ShopStaging'), 'shop', true],
-    ['whose stage is in both names', () => createStack('Shop', { stackName: 'shop-prod' }), 'shop_prod', false],
-    ['without a stage', () => createStack('Products'), 'shop', false],
-  ])(
-    'gets a warning if other stages are likely to have it too: a stack %s',
-    (_, buildStack, installation, isShared) => {
-      const stack = buildStack()
-      addOutbox(stack, 'Outbox', installation === undefined ? {} : { installation })
+    [
+      'a warning about sharing between stages if only the stack name includes the stage',
+      () => createStack('ShopStaging'),
+      'shop',
+      true,
+    ],
+    [
+      "no warning about sharing between stages if it includes the stack's stage",
+      () => createStack('Shop', { stackName: 'shop-prod' }),
+      'shop_prod',
+      false,
+    ],
+    [
+      'no warning about sharing between stages if the stack name has no stage',
+      () => createStack('Products'),
+      'shop',
+      false,
+    ],
+  ])('gets %s', (_, buildStack, installation, isShared) => {
+    const stack = buildStack()
+    addOutbox(stack, 'Outbox', installation === undefined ? {} : { installation })
 
-      expect(getWarningIds(stack).includes('installationSharedByStages')).toBe(isShared)
-    },
-  )
+    expect(getWarningIds(stack).includes('installationSharedByStages')).toBe(isShared)
+  })
 
   it.each([
-    [{ takeOverFrom: 'orders' }, true],
-    [{ takeOverFrom: 'orders', source: 'orders' }, false],
-    [{ takeOverFrom: 'shop_outbox' }, false],
-  ])('gets a warning if a takeover changes the source: %o', (props, isChanged) => {
+    ['a warning if a takeover changes the event source', { takeOverFrom: 'orders' }, true],
+    ['no warning if a takeover explicitly keeps the event source', { takeOverFrom: 'orders', source: 'orders' }, false],
+    ['no warning if takeOverFrom is the same name', { takeOverFrom: 'shop_outbox' }, false],
+  ])('gets %s', (_, props, isChanged) => {
     const stack = otherStack()
     addOutbox(stack, 'Outbox', props)
 

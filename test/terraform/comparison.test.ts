@@ -69,15 +69,15 @@ describe.each(Object.entries(configurations))(
     })
 
     it.each([
-      'functions',
-      'environments',
-      'permissions',
-      'schedules',
-      'alarms',
-      'rotation',
-      'notifications',
-      'openings',
-    ] as const)('have the same %s', (part) => {
+      ['functions', 'functions'],
+      ['environment variables', 'environments'],
+      ['permissions', 'permissions'],
+      ['schedules', 'schedules'],
+      ['alarms', 'alarms'],
+      ['secret rotation', 'rotation'],
+      ['notifications', 'notifications'],
+      ['open security group ports', 'openings'],
+    ] as const)('have the same %s', (_, part) => {
       expect(module[part]).toEqual(stack[part])
     })
   },

@@ -52,7 +52,7 @@ function createStack(release: typeof current, json: unknown): current.OutboxRela
   return new release.OutboxRelayStack(newApp(), 'outbox', { config: release.parseStackConfig(json) })
 }
 
-describe('the configuration files of 6b76a10', () => {
+describe('the configuration files of release 6b76a10', () => {
   it.each(readdirSync(path.join(firstRelease, 'examples/config')))(
     '%s synthesizes unchanged and keeps its logical IDs',
     (file) => {
@@ -87,7 +87,7 @@ describe('the configuration files of 6b76a10', () => {
   })
 })
 
-describe('an app with the construct of 6b76a10', () => {
+describe('an app with the construct of release 6b76a10', () => {
   function createOutbox({ OutboxRelay, OutboxDestination }: typeof current): current.OutboxRelay {
     const stack = new Stack(newApp(), 'Shop')
     const outbox = new OutboxRelay(stack, 'Outbox', {

@@ -162,9 +162,9 @@ function encryptAll(stack: Stack, keyArn: string): void {
 
 it.each<[string, Customization, string[]]>([
   ['the defaults', () => undefined, []],
-  ['an imported key on everything', (stack) => encryptAll(stack, 'arn:aws:kms:eu-central-1:111122223333:key/shop'), []],
+  ['an imported KMS key', (stack) => encryptAll(stack, 'arn:aws:kms:eu-central-1:111122223333:key/shop'), []],
   [
-    'a key on everything that admits the services',
+    'a KMS key whose policy allows the AWS services',
     (stack) => {
       const key = new Key(stack, 'Key')
       for (const name of ['events', 'sns', 'cloudwatch']) {
@@ -175,7 +175,7 @@ it.each<[string, Customization, string[]]>([
     [],
   ],
   [
-    'a key on everything that admits nobody',
+    'a KMS key whose policy allows no AWS services',
     (stack) => encryptAll(stack, new Key(stack, 'Key').keyArn),
     ['alarmTopicKey', 'consumerQueueKey'],
   ],

@@ -69,19 +69,19 @@ describe('a relay process that is frozen', () => {
   const afterLeaseMs = (leaseSeconds + 25) * 1000
 
   it.each([
-    ['with a claim on its way', [buildDatabaseFault('.claim(', { kind: 'latency', ms: 2000 })], 'none'],
+    ['frozen while a claim is in flight', [buildDatabaseFault('.claim(', { kind: 'latency', ms: 2000 })], 'none'],
     [
-      'in the middle of a request that is accepted meanwhile',
+      'frozen during a request that the queue accepts in the meantime',
       [buildQueueFault({ kind: 'latency', ms: 2000 })],
       'early',
     ],
     [
-      'in the middle of a request that arrives when all is over',
+      'frozen during a request that arrives after another relay finishes',
       [buildQueueFault({ kind: 'latency', ms: afterLeaseMs })],
       'late',
     ],
     [
-      'with a settlement on its way that never arrives',
+      'frozen during a settle call that never reaches the database',
       [
         buildDatabaseFault('.settle(', { kind: 'latency', ms: 2000 }),
         buildDatabaseFault('.settle(', { kind: 'reset' }),

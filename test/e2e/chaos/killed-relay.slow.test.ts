@@ -35,10 +35,10 @@ describe('a relay process that is killed', () => {
   const latencyFault = buildQueueFault({ kind: 'latency', ms: 500 })
 
   it.each([
-    ['while requests are out that arrive all the same', [latencyFault]],
-    ['while requests are out that never arrive', [latencyFault, buildQueueFault({ kind: 'reset' })]],
-    ['between the destination’s answer and the settlement', [buildDatabaseFault('.settle(', { kind: 'reset' })]],
-    ['after a claim whose answer never came', [buildDatabaseFault('.claim(', { kind: 'drop-reply' })]],
+    ['during requests that still reach the queue', [latencyFault]],
+    ['during requests that never reach the queue', [latencyFault, buildQueueFault({ kind: 'reset' })]],
+    ['after sending events but before settling them', [buildDatabaseFault('.settle(', { kind: 'reset' })]],
+    ['after a claim whose response is lost', [buildDatabaseFault('.claim(', { kind: 'drop-reply' })]],
   ])('%s loses no events, preserves key order and duplicates no settled events', async (scenario, rules) => {
     const { endpoint, queues } = stack.description
     injectFaults(rules)

@@ -64,7 +64,7 @@ describe('PutEvents', () => {
   })
 
   it.each<[string, Partial<PutEventsRequestEntry>, string]>([
-    ['a detail that is no JSON', { Detail: '{"n":' }, 'MalformedDetail'],
+    ['a detail that is not JSON', { Detail: '{"n":' }, 'MalformedDetail'],
     ['a detail that is an array', { Detail: '[1]' }, 'MalformedDetail'],
     ['a detail that is a string', { Detail: '"x"' }, 'MalformedDetail'],
     [
@@ -77,7 +77,7 @@ describe('PutEvents', () => {
     ['no source', { Source: undefined }, 'InvalidArgument'],
     ['no detail type', { DetailType: undefined }, 'InvalidArgument'],
     ['a detail type of 129 characters', { DetailType: 'x'.repeat(129) }, 'InvalidArgument'],
-    ['a source of AWS', { Source: 'aws.s3' }, 'NotAuthorizedForSourceException'],
+    ['a source that AWS reserves', { Source: 'aws.s3' }, 'NotAuthorizedForSourceException'],
     ['a trace header of 501 characters', { TraceHeader: 'x'.repeat(501) }, 'InvalidArgument'],
   ])('rejects only the entry with %s, identified by its index', async (_description, invalidFields, code) => {
     const response = await put(

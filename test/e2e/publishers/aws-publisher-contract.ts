@@ -125,12 +125,20 @@ export function awsPublisherContract(
     })
 
     it.each([
-      [{ kind: 'throttle' }, 'busy'],
-      [{ kind: 'error', name: 'InternalFailure', status: 500 }, 'unclear'],
-      [{ kind: 'reset' }, 'busy'],
-      [{ kind: 'error', name: 'AccessDeniedException', status: 400 }, 'unclear'],
-      [{ kind: 'error', name: 'KmsDisabled', status: 400 }, 'unclear'],
-    ] as const)('classifies %j as a destination fault (%s) and delivers nothing', async (fault, kind) => {
+      ['throttling as a "busy" destination fault', { kind: 'throttle' }, 'busy'],
+      [
+        'InternalFailure as an "unclear" destination fault',
+        { kind: 'error', name: 'InternalFailure', status: 500 },
+        'unclear',
+      ],
+      ['a connection reset as a "busy" destination fault', { kind: 'reset' }, 'busy'],
+      [
+        'AccessDeniedException as an "unclear" destination fault',
+        { kind: 'error', name: 'AccessDeniedException', status: 400 },
+        'unclear',
+      ],
+      ['KmsDisabled as an "unclear" destination fault', { kind: 'error', name: 'KmsDisabled', status: 400 }, 'unclear'],
+    ] as const)('classifies %s and delivers nothing', async (_, fault, kind) => {
       const subject = await createSubject()
       const publisher = subject.publisher()
 

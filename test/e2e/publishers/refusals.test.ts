@@ -81,14 +81,14 @@ const cases: readonly {
   readonly otherwise?: Partial<Record<ProviderName, Outcome>>
 }[] = [
   {
-    what: 'SQS: a character that SQS does not take',
+    what: 'SQS: a forbidden character',
     send: sendBatch({ MessageBody: '\uFFFF' }),
     answer: 'one refused, sender at fault',
     otherwise: { LocalStack: 'one refused' },
   },
   { what: 'SQS: an empty body', send: sendBatch({ MessageBody: '' }), answer: 'one refused, sender at fault' },
   {
-    what: 'SQS: more than 1 MiB together',
+    what: 'SQS: a total size above 1 MiB',
     send: sendBatch({ MessageBody: largeBody }, { MessageBody: largeBody }),
     answer: 'all refused',
   },
@@ -103,13 +103,13 @@ const cases: readonly {
     otherwise: { MiniStack: 'one refused, sender at fault' },
   },
   {
-    what: 'SQS FIFO: no deduplication id',
+    what: 'SQS FIFO: no deduplication ID',
     send: sendBatch({ MessageGroupId: 'g' }, { MessageGroupId: 'g', MessageDeduplicationId: '3' }, () => fifoUrl),
     answer: 'all refused',
     otherwise: { MiniStack: 'one refused, sender at fault' },
   },
   {
-    what: 'EventBridge: a detail that is no JSON',
+    what: 'EventBridge: a detail that is not JSON',
     send: putEvents({ Detail: '{' }),
     answer: 'one refused',
     otherwise: { MiniStack: 'both accepted' },
@@ -133,13 +133,13 @@ const cases: readonly {
     otherwise: { MiniStack: 'both accepted' },
   },
   {
-    what: 'EventBridge: a source of AWS',
+    what: 'EventBridge: a source that AWS reserves',
     send: putEvents({ Source: 'aws.s3' }),
     answer: 'one refused',
     otherwise: { LocalStack: 'both accepted' },
   },
   {
-    what: 'EventBridge: more than 1 MB together',
+    what: 'EventBridge: a total size above 1 MB',
     send: putEvents({ Detail: largeDetail }, { Detail: largeDetail }),
     answer: 'all refused',
     otherwise: { MiniStack: 'both accepted' },
@@ -155,10 +155,11 @@ describe(`a batch with one valid and one invalid entry on ${provider.name}`, () 
   it.each(
     cases.map(({ what, send, answer, otherwise }) => {
       const providerOutcome = otherwise?.[provider.name]
-      const difference = providerOutcome === undefined ? '' : `, which differs: elsewhere ${answer}`
-      return { what, send, answer: providerOutcome ?? answer, difference }
+      const difference = providerOutcome === undefined ? '' : ` (a known deviation from "${answer}")`
+      const outcome = providerOutcome ?? answer
+      return [`${what} results in "${outcome}"${difference}`, { send, answer: outcome }] as const
     }),
-  )('$what: $answer$difference', async ({ send, answer }) => {
+  )('%s', async (_, { send, answer }) => {
     expect(await send()).toBe(answer)
   })
 })

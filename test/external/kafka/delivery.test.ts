@@ -113,7 +113,7 @@ describe.each([
   { by: 'broker', bytes: 6000, maxBytes: undefined, code: 'KafkaRecordTooLarge' },
   { by: 'broker', bytes: 60_000, maxBytes: undefined, code: 'KafkaRecordTooLarge' },
   { by: 'relay', bytes: 4900, maxBytes: 5000, code: 'TooLarge' },
-])('a record of $bytes bytes that the $by rejects in the middle of a key', ({ bytes, maxBytes, code }) => {
+])('a record of $bytes bytes that the $by rejects between records with the same key', ({ bytes, maxBytes, code }) => {
   it.each([
     { onFailure: 'block', written: ['1', '2'], waiting: ['4', '5'] },
     { onFailure: 'skip', written: ['1', '2', '4', '5'], waiting: [] },

@@ -103,14 +103,14 @@ describe('a publisher for a broker with TLS and authentication', () => {
       { ca },
     ],
     ['a user without an ACL', 'busy KafkaAuthorizationFailed', scram, { ...credentials, username: 'stranger' }],
-    ['an unknown authority', 'busy KafkaTlsFailed', scram, { ...credentials, ca: undefined }],
+    ['an untrusted certificate authority', 'busy KafkaTlsFailed', scram, { ...credentials, ca: undefined }],
     [
-      'a name that the certificate lacks',
+      'a host name that is not in the certificate',
       'busy KafkaTlsFailed',
       { ...scram, bootstrapServers: `localhost:${ports.sasl}` },
       credentials,
     ],
-    ['no login', 'busy KafkaUnavailable', {}, { ca }],
+    ['no credentials', 'busy KafkaUnavailable', {}, { ca }],
   ])('with %s returns "%s"', async (_, expected, changes, secret) => {
     expect(await publishEvents(createPublisher(changes, secret))).toEqual([expected])
   })
