@@ -52,13 +52,13 @@ async function consume(driver: Driver, { batchSize = 1, receiveCount = '1' } = {
 }
 
 describe('a service', () => {
-  it.each([1, 10])('makes the documented calls to write %i events', async (length) => {
+  it.each([1, 10])('makes the documented number of Data API calls to write a batch of %i', async (length) => {
     const calls = await countWarmCalls(() => write(Array.from({ length }, () => EVENT)))
 
     expect(calls).toBe(getPublishedFigure('Calls per write transaction'))
   })
 
-  it('makes the documented calls with a new idempotency key', async () => {
+  it('makes the documented number of Data API calls with a new idempotency key', async () => {
     const calls = await countWarmCalls(() => write([{ ...EVENT, idempotencyKey: randomUUID() }]))
 
     expect(calls).toBe(getPublishedFigure('Calls with a new idempotency key'))
@@ -66,25 +66,28 @@ describe('a service', () => {
 })
 
 describe('a consumer', () => {
-  it.each([1, 10])('has the documented calls and rates with batches of %i', async (batchSize) => {
-    const calls = await countWarmCalls(() => consume(dataApi, { batchSize }))
+  it.each([1, 10])(
+    'matches the documented Data API call count and throughput with batches of %i',
+    async (batchSize) => {
+      const calls = await countWarmCalls(() => consume(dataApi, { batchSize }))
 
-    const callsPerEvent = calls / batchSize
-    const instanceRate = Math.floor(1000 / (callsPerEvent * CALL_MS))
-    expect(callsPerEvent).toBe(getPublishedFigure('Calls per consumed event'))
-    expect(instanceRate).toBe(getPublishedFigure('Events per second per consumer instance or FIFO ordering key'))
-    expect(instanceRate * DEFAULT_MAX_CONCURRENCY).toBe(
-      getPublishedFigure(`Events per second with the default \`maxConcurrency\` of ${DEFAULT_MAX_CONCURRENCY}`),
-    )
-  })
+      const callsPerEvent = calls / batchSize
+      const instanceRate = Math.floor(1000 / (callsPerEvent * CALL_MS))
+      expect(callsPerEvent).toBe(getPublishedFigure('Calls per consumed event'))
+      expect(instanceRate).toBe(getPublishedFigure('Events per second per consumer instance or FIFO ordering key'))
+      expect(instanceRate * DEFAULT_MAX_CONCURRENCY).toBe(
+        getPublishedFigure(`Events per second with the default \`maxConcurrency\` of ${DEFAULT_MAX_CONCURRENCY}`),
+      )
+    },
+  )
 
-  it('makes the documented calls to retry an event', async () => {
+  it('makes the documented number of Data API calls to retry an event', async () => {
     const calls = await countWarmCalls(() => consume(dataApi, { receiveCount: '2' }))
 
     expect(calls).toBe(getPublishedFigure('Calls per retried event'))
   })
 
-  it.runIf(database.engine === 'postgres')('makes one more call with Drizzle', async () => {
+  it.runIf(database.engine === 'postgres')('makes one additional Data API call per event with Drizzle', async () => {
     const calls = await countWarmCalls(() => consume(drizzle!))
 
     expect(calls).toBe(getPublishedFigure('Calls per consumed event') + 1)

@@ -10,16 +10,19 @@ const secrets = { secretWithoutJson: api.secretFor('plain', 'plain'), secretWith
 const target = { ...api, secrets, schema: engine === 'mysql' ? api.database : 'public' }
 const facts = getReplayableFacts(engine)
 
-test.each(facts.filter((fact) => fact.localDifference === undefined))(
-  'the local Data API responds like Aurora: $id',
-  async (fact) => {
+// The first sentence describes the situation. Any others are notes that would make the title too long.
+const cases = facts.map((fact) => [`${fact.situation.split(/\.(?: |$)/)[0]} (${fact.id})`, fact] as const)
+
+test.each(cases.filter(([, fact]) => fact.localDifference === undefined))(
+  'the local Data API responds like Aurora in this case: %s',
+  async (_, fact) => {
     expect(await replay(fact, target)).toBeUndefined()
   },
 )
 
-test.each(facts.filter((fact) => fact.localDifference !== undefined))(
-  'the local Data API intentionally differs from Aurora: $id',
-  async (fact) => {
+test.each(cases.filter(([, fact]) => fact.localDifference !== undefined))(
+  'the local Data API intentionally differs from Aurora in this case: %s',
+  async (_, fact) => {
     expect(await replay(fact, target)).toContain('but got')
   },
 )

@@ -59,7 +59,7 @@ function describeDataApi<Tx extends { execute(sql: string): PromiseLike<unknown>
   }
 
   describe(`a consumer using ${name}`, () => {
-    test('blames the database on every invocation during an outage and commits nothing afterward', async () => {
+    test('reports a database timeout on every invocation during an outage and commits nothing afterward', async () => {
       const inbox = createInbox()
       const effect = vi.fn(succeed)
       const countCalls = (operation: string) => api.requests.filter((call) => call.operation === operation).length
@@ -76,7 +76,7 @@ function describeDataApi<Tx extends { execute(sql: string): PromiseLike<unknown>
       expect(effect).not.toHaveBeenCalled()
     })
 
-    test('blames the database and rolls back if an outage starts during the handler', async () => {
+    test('reports a database timeout and rolls back if an outage starts during the handler', async () => {
       const inbox = createInbox()
       const eventId = crypto.randomUUID()
       const stuck = gate()
@@ -94,7 +94,7 @@ function describeDataApi<Tx extends { execute(sql: string): PromiseLike<unknown>
       expect(await inbox.handle(eventId, succeed)).toMatchObject({ handled: true })
     })
 
-    test('blames the database and handles later events if a commit gets no response', async () => {
+    test('reports a database timeout and handles later events if a commit gets no response', async () => {
       const inbox = createInbox()
       const stuck = gate()
       const recovery = gate()
@@ -110,7 +110,7 @@ function describeDataApi<Tx extends { execute(sql: string): PromiseLike<unknown>
       expect(await unlessHanging(inbox.handle(crypto.randomUUID(), succeed))).toMatchObject({ handled: true })
     })
 
-    test('blames the timeout if the handler is slow', async () => {
+    test("suggests increasing the function's timeout if the handler is slow", async () => {
       const stuck = gate()
       const hang = () => new Promise(stuck.open)
 
@@ -132,7 +132,7 @@ if (engine === 'postgres') {
   )
 }
 
-describe('a pool with a silent connection', () => {
+describe('a consumer whose pooled connection stops responding', () => {
   function connectToPostgres(port: number, max: number) {
     const pool = new pg.Pool({ ...login, port, max })
     const sql = postgres({ ...login, port, max })
@@ -189,15 +189,18 @@ describe('a pool with a silent connection', () => {
     expect(await unlessHanging(inbox.handle(crypto.randomUUID(), succeed))).toMatchObject({ handled: true })
   })
 
-  test.each(['the driver', 'Drizzle'])('keeps responding with %s if new connections hang too', async (library) => {
-    const inbox = await setUp(library, 3)
+  test.each(['the driver', 'Drizzle'])(
+    'reports a timeout on each invocation with %s if new connections hang too',
+    async (library) => {
+      const inbox = await setUp(library, 3)
 
-    proxy.hang('all')
+      proxy.hang('all')
 
-    for (let invocations = 0; invocations < 3; invocations++) {
-      await expect(timeOut(inbox, succeed)).rejects.toThrow(BLAMES_DATABASE)
-    }
-  })
+      for (let invocations = 0; invocations < 3; invocations++) {
+        await expect(timeOut(inbox, succeed)).rejects.toThrow(BLAMES_DATABASE)
+      }
+    },
+  )
 
   test('warns and waits for Lambda to restart the process if no connection can be freed', async () => {
     const inbox = await setUp('Drizzle', 1)

@@ -116,7 +116,7 @@ async function openSingleConnection() {
 }
 
 function describeWrapper(connect: Parameters<typeof wrapConnection>[0]) {
-  describeTimeout('a plain wrapper', database, {
+  describeTimeout('a custom transaction wrapper', database, {
     inbox: onSql.createInbox({ database: wrapConnection(connect), ...options }),
     prepare: (tx, sql) => () => tx.query(sql, []),
     keepsConnection: true,
@@ -156,7 +156,7 @@ if (engine === 'postgres') {
   describeWrapper(() => pool.getConnection())
 }
 
-describe('the time limit', () => {
+describe('an inbox with a time limit', () => {
   const effect = vi.fn(() => Promise.resolve())
   const isRecorded = async (id: string) =>
     (await database.query(`SELECT 1 FROM ${database.schema}.inbox_events WHERE event_id = '${id}'`)).length === 1

@@ -33,7 +33,7 @@ const countRecentlyAccepted = ({ service, clock }: World): number =>
   ).length
 
 test.each(incidents.map((incident) => [incident.name, incident] as const))(
-  'status diagnoses %s and suggests a fix that works',
+  'outbox status identifies the cause and suggests a working fix when %s',
   async (_, incident) => {
     const { faster } = incident
     const helpsWithinMs = faster === undefined ? 8000 : passMs + RATE_WINDOW_MS
@@ -68,10 +68,10 @@ test.each(incidents.map((incident) => [incident.name, incident] as const))(
 )
 
 test.each([
-  ['steady traffic', 'none/backlog0/rate=4/keys=5/seconds=5'],
-  ['a burst that fills the slots', 'none/backlog60/latency=400/rate=0/seconds=5'],
-  ['an outage of a moment', '503/outage1/backlog=3/rate=0/seconds=5'],
-])('a healthy outbox gets no advice during %s', async (_, name) => {
+  ['a period of steady traffic', 'none/backlog0/rate=4/keys=5/seconds=5'],
+  ['a burst that reaches the request concurrency limit', 'none/backlog60/latency=400/rate=0/seconds=5'],
+  ['a one-second outage', '503/outage1/backlog=3/rate=0/seconds=5'],
+])('outbox status reports no problems after %s', async (_, name) => {
   const script = async (world: World) => {
     await world.clock.sleep(ONSET_MS)
     for (let check = 0; check < 2; check++) {

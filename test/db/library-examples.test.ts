@@ -61,24 +61,27 @@ test.runIf(!isMysql).for(drivers)('an effect may set a role that cannot read the
   expect(await database.storedBy(id)).toEqual(['row', 'record of message'])
 })
 
-test.runIf(isMysql)('a lost commit is not repeated if a procedure has undone the event', async () => {
-  const id = ++lastId
-  const runOutsideTransaction = (sql: string) => database.sdk.executeStatement({ ...database.target, sql })
-  await runOutsideTransaction('CREATE PROCEDURE begin_part() SAVEPOINT part')
-  await runOutsideTransaction('CREATE PROCEDURE undo_part() ROLLBACK TO part')
-  onTestFinished(() => dataApi.stopLosing())
+test.runIf(isMysql)(
+  "a transaction isn't retried after a lost commit response if a procedure rolled back its event",
+  async () => {
+    const id = ++lastId
+    const runOutsideTransaction = (sql: string) => database.sdk.executeStatement({ ...database.target, sql })
+    await runOutsideTransaction('CREATE PROCEDURE begin_part() SAVEPOINT part')
+    await runOutsideTransaction('CREATE PROCEDURE undo_part() ROLLBACK TO part')
+    onTestFinished(() => dataApi.stopLosing())
 
-  const committed = dataApi.transaction(async (tx) => {
-    await tx.execute(insertRow(id))
-    await tx.execute('CALL begin_part()')
-    await dataApi.outbox.write(tx, buildEvents(id))
-    await tx.execute('CALL undo_part()')
-    dataApi.lose('commit', 'response')
-  })
+    const committed = dataApi.transaction(async (tx) => {
+      await tx.execute(insertRow(id))
+      await tx.execute('CALL begin_part()')
+      await dataApi.outbox.write(tx, buildEvents(id))
+      await tx.execute('CALL undo_part()')
+      dataApi.lose('commit', 'response')
+    })
 
-  await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
-  expect(await database.storedBy(id)).toEqual(['row'])
-})
+    await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
+    expect(await database.storedBy(id)).toEqual(['row'])
+  },
+)
 
 test.for([
   ['-- name: PlaceOrder\nSELECT 1', '/* shop */ SELECT 1'],
@@ -230,7 +233,7 @@ test('a transaction can write after a handler has failed within one of its savep
 })
 
 test.for(['response', 'transaction'] as const)(
-  'a wrapped transaction stores its event once if the commit loses its %s',
+  'a wrapped transaction stores its event once if the %s is lost during the commit',
   async (loss) => {
     const id = ++lastId
     const wrapped = database.api.databaseAs()

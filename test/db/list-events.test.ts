@@ -40,14 +40,14 @@ beforeAll(async () => {
 })
 
 test.each<[string, number, EventFilter]>([
-  ['the newest', 20, {}],
-  ['pending ones', 20, { status: 'pending' }],
-  ['failed ones', 1, { status: 'failed' }],
-  ['delivered ones', 20, { status: 'delivered' }],
-  ['delivered ones of a type', 20, { status: 'delivered', eventType: 'Old' }],
-  ['those of a type', 20, { eventType: 'Old' }],
-  ['those of an aggregate', 2, { aggregateId: 'order-42' }],
-  ['those of an ordering key', 20, { orderingKey: 'customer-42' }],
+  ['the newest events', 20, {}],
+  ['pending events', 20, { status: 'pending' }],
+  ['failed events', 1, { status: 'failed' }],
+  ['delivered events', 20, { status: 'delivered' }],
+  ['delivered events by type', 20, { status: 'delivered', eventType: 'Old' }],
+  ['events by type', 20, { eventType: 'Old' }],
+  ['events by aggregate ID', 2, { aggregateId: 'order-42' }],
+  ['events by ordering key', 20, { orderingKey: 'customer-42' }],
 ])('a search for %s scans neither the whole backlog nor the whole history', async (_, expectedCount, filter) => {
   const { result, entries } = await measure(() => listEvents(executor, 'outbox', { ...filter, limit: 20 }))
   expect(result).toHaveLength(expectedCount)
@@ -55,22 +55,22 @@ test.each<[string, number, EventFilter]>([
 })
 
 test.each<[string, number[], EventFilter]>([
-  ['discards', [4001, 4002, 4003], {}],
-  ['discards of a type', [4001, 4002, 4003], { eventType: 'Old' }],
-  ['discards at a destination', [4003], { destination: 'gone' }],
-  ['discards since a time', [4001, 4002, 4003], { fromMs: 0 }],
-  ['discards with a long error code', [4003], { errorCode: `${longCode}1` }],
-  ['discards of oversized events', [4001, 4002], { errorCode: 'TooLarge' }],
+  ['discarded events', [4001, 4002, 4003], {}],
+  ['discarded events of one type', [4001, 4002, 4003], { eventType: 'Old' }],
+  ['discarded events at one destination', [4003], { destination: 'gone' }],
+  ['events discarded after a given time', [4001, 4002, 4003], { fromMs: 0 }],
+  ['discarded events with a long error code', [4003], { errorCode: `${longCode}1` }],
+  ['discarded events that were too large', [4001, 4002], { errorCode: 'TooLarge' }],
   ['deliveries with an error code', [4005, 4006], { status: 'delivered', errorCode: 'Timeout' }],
   ['deliveries with a long error code', [4004], { status: 'delivered', errorCode: `${longCode}2` }],
-  ['deliveries to a quiet destination', [4005, 4006], { status: 'delivered', destination: 'other' }],
+  ['deliveries to a low-traffic destination', [4005, 4006], { status: 'delivered', destination: 'other' }],
   [
-    'deliveries to a quiet destination since a time',
+    'deliveries to a low-traffic destination after a given time',
     [4005, 4006],
     { status: 'delivered', destination: 'other', fromMs: 0 },
   ],
   ['deliveries to an unknown destination', [], { status: 'delivered', destination: 'unknown' }],
-])('a search finds the few %s without reading the other receipts', async (_, orders, filter) => {
+])("a search for %s doesn't scan the whole delivery history", async (_, orders, filter) => {
   const search = { status: 'discarded', ...filter, order: 'oldest', limit: 20 } as const
   const { result, entries } = await measure(() => listEvents(executor, 'outbox', search))
 
@@ -97,13 +97,13 @@ describe('when the first index for a filter has many entries', () => {
   })
 
   test.each<[string, number[], EventFilter]>([
-    ['replayed events until a time', listTwentyOrders(1), { untilMs: Date.now() + 3 * HOUR_MS }],
-    ['replayed events since a time', listTwentyOrders(1), { fromMs: 0 }],
-    ['replayed events of a destination since a time', listTwentyOrders(1), { fromMs: 0, destination: 'q' }],
+    ['replayed events before a given time', listTwentyOrders(1), { untilMs: Date.now() + 3 * HOUR_MS }],
+    ['replayed events after a given time', listTwentyOrders(1), { fromMs: 0 }],
+    ['replayed events at one destination after a given time', listTwentyOrders(1), { fromMs: 0, destination: 'q' }],
     ['oversized events among other errors', [9500, 9600, 9700], { errorCode: 'TooLarge' }],
-    ['a frequent error at a quiet destination', [4005, 4006], { errorCode: 'Timeout', destination: 'other' }],
-    ['a frequent type at a quiet destination', [4005, 4006], { eventType: 'Old', destination: 'other' }],
-    ['a frequent type in a short period', [], { eventType: 'New', untilMs: 1 }],
+    ['a common error at a low-traffic destination', [4005, 4006], { errorCode: 'Timeout', destination: 'other' }],
+    ['a common event type at a low-traffic destination', [4005, 4006], { eventType: 'Old', destination: 'other' }],
+    ['a common event type in a short time range', [], { eventType: 'New', untilMs: 1 }],
     ['a rare type at a busy destination', [], { eventType: 'Rare', destination: 'q' }],
     ['a rare type in a backlog', [], { status: 'pending', eventType: 'Rare' }],
   ])('a search for %s stops as soon as another index returns the result', async (_, orders, filter) => {
@@ -115,9 +115,9 @@ describe('when the first index for a filter has many entries', () => {
   })
 
   test.each<[string, number[], EventFilter]>([
-    ['a frequent type at a busy destination that never got it', [], { eventType: 'New', destination: 'q' }],
-    ['a period that most events have left by a replay', listTwentyOrders(9001), { untilMs: Date.now() + HOUR_MS }],
-    ['a frequent type that is not in the backlog', [], { status: 'pending', eventType: 'Old' }],
+    ['a common event type at a busy destination that never received it', [], { eventType: 'New', destination: 'q' }],
+    ['a time range whose events were mostly replayed later', listTwentyOrders(9001), { untilMs: Date.now() + HOUR_MS }],
+    ["a common event type that isn't in the backlog", [], { status: 'pending', eventType: 'Old' }],
   ])('a search for %s reads in pages', async (_, orders, filter) => {
     const counts: number[] = []
     const measured: SqlExecutor = {
@@ -135,7 +135,7 @@ describe('when the first index for a filter has many entries', () => {
   })
 })
 
-describe('every combination of filters', () => {
+describe('a filtered event search', () => {
   /** A queue row or a receipt. The last step in an event's history determines its status unless it's a reroute. */
   type Step = readonly [status: StatusName | 'rerouted', errorCode?: string]
   const histories: readonly (readonly Step[])[] = [
@@ -231,44 +231,45 @@ describe('every combination of filters', () => {
   const formatRow = ({ id, destination, status }: Record<'id' | 'destination' | 'status', string>) =>
     `${id} ${destination} ${status}`
 
-  test.each([undefined, 'delivered', 'discarded'] as const)(
-    'lists the first matching rows for the status %s',
-    async (status) => {
-      const limit = 7
-      for (const filter of filters) {
-        for (const order of ['newest', 'oldest'] as const) {
-          const search = { ...filter, status, order, limit }
-          const matches = select({ ...filter, status })
-          const first = (order === 'oldest' ? matches : matches.toReversed()).slice(0, limit)
-          const listedEvents = await listEvents(executor, 'outbox', search)
-          expect
-            .soft(
-              listedEvents.map(({ id }) => id),
-              JSON.stringify(search),
-            )
-            .toEqual(first.map(({ id }) => id))
+  test.each([
+    ['events with any status', undefined],
+    ['delivered events', 'delivered'],
+    ['discarded events', 'discarded'],
+  ] as const)('returns the first matching %s for every combination of filters', async (_, status) => {
+    const limit = 7
+    for (const filter of filters) {
+      for (const order of ['newest', 'oldest'] as const) {
+        const search = { ...filter, status, order, limit }
+        const matches = select({ ...filter, status })
+        const first = (order === 'oldest' ? matches : matches.toReversed()).slice(0, limit)
+        const listedEvents = await listEvents(executor, 'outbox', search)
+        expect
+          .soft(
+            listedEvents.map(({ id }) => id),
+            JSON.stringify(search),
+          )
+          .toEqual(first.map(({ id }) => id))
 
-          // The limit may cut between any two destinations of the last event.
-          const names = listedEvents.map(formatRow)
-          expect
-            .soft(
-              matches.filter((row) => names.includes(formatRow(row))),
-              JSON.stringify(search),
-            )
-            .toHaveLength(listedEvents.length)
-        }
+        // The limit may cut between any two destinations of the last event.
+        const names = listedEvents.map(formatRow)
+        expect
+          .soft(
+            matches.filter((row) => names.includes(formatRow(row))),
+            JSON.stringify(search),
+          )
+          .toHaveLength(listedEvents.length)
       }
-    },
-  )
+    }
+  })
 
-  test.each<EventFilter>([
-    { status: 'pending' },
-    { status: 'failed', orderingKey: 'cold' },
-    { status: 'delivered', eventType: 'B' },
-    { eventType: 'B', orderingKey: 'cold' },
-    { errorCode: 'TooLarge', destination: 'q' },
-    { fromMs: toTimeMs(1095), untilMs: toTimeMs(1105) },
-  ])("doesn't skip or repeat rows between pages for %j", async (filter) => {
+  test.each<[string, EventFilter]>([
+    ['status', { status: 'pending' }],
+    ['status and ordering key', { status: 'failed', orderingKey: 'cold' }],
+    ['status and event type', { status: 'delivered', eventType: 'B' }],
+    ['event type and ordering key', { eventType: 'B', orderingKey: 'cold' }],
+    ['error code and destination', { errorCode: 'TooLarge', destination: 'q' }],
+    ['time range', { fromMs: toTimeMs(1095), untilMs: toTimeMs(1105) }],
+  ])("doesn't skip or repeat rows between pages when filtering by %s", async (_, filter) => {
     for (const order of ['newest', 'oldest'] as const) {
       // With 5 entries per page, a page boundary often falls between one event's destinations.
       const listedEvents = await listEvents(executor, 'outbox', { ...filter, order, limit: 500 }, { pageRows: 5 })

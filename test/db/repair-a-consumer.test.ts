@@ -49,7 +49,7 @@ test("the manual's query lists the relevant events missing from a consumer's inb
   expect(rows.map(({ id }) => id).sort()).toEqual([handledElsewhere, missed].sort())
 })
 
-test("the runbook's record makes one consumer skip an event", async () => {
+test('inserting an inbox record as shown in the runbook makes one consumer skip an event', async () => {
   const [id = ''] = await rig.write('InvoiceSent')
   await rig.query(fillInPlaceholders(skipSql, { consumer: 'warehouse', 'event id': id }))
   expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([
@@ -58,7 +58,7 @@ test("the runbook's record makes one consumer skip an event", async () => {
   ])
 })
 
-test("the runbook's deletion lets one consumer handle the event again", async () => {
+test('deleting an inbox record as shown in the runbook lets one consumer handle the event again', async () => {
   const [id = ''] = await rig.write('InvoiceSent')
   await handle('stock', id)
   for (const sql of [skipSql, undoSkipSql]) {

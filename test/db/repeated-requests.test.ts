@@ -23,20 +23,23 @@ function runExample(log: (message: string) => void): Promise<void> {
 }
 
 it.each([
-  ['change', { match: 'UPDATE accounts' }],
-  ['write', { match: rig.engine === 'mysql' ? 'write_events' : 'INSERT INTO' }],
+  ['account update', { match: 'UPDATE accounts' }],
+  ['outbox write', { match: rig.engine === 'mysql' ? 'write_events' : 'INSERT INTO' }],
   ['commit', { operation: 'CommitTransaction' }],
-] as const)("five copies of the guide's request credit an account once if a %s's response is lost", async (_, call) => {
-  await rig.reset(['bus'], [{ eventType: '*', to: 'bus' }])
-  await execute('DELETE FROM accounts')
-  await execute('INSERT INTO accounts VALUES (42, 0)')
-  const log = vi.fn<(message: string) => void>()
-  api.inject({ ...call, fault: { kind: 'drop-reply' } })
+] as const)(
+  "the guide's request credits an account once when sent five times, even if the response to the %s is lost",
+  async (_, call) => {
+    await rig.reset(['bus'], [{ eventType: '*', to: 'bus' }])
+    await execute('DELETE FROM accounts')
+    await execute('INSERT INTO accounts VALUES (42, 0)')
+    const log = vi.fn<(message: string) => void>()
+    api.inject({ ...call, fault: { kind: 'drop-reply' } })
 
-  await Promise.all(Array.from({ length: 5 }, () => runExample(log)))
+    await Promise.all(Array.from({ length: 5 }, () => runExample(log)))
 
-  const eventIds = ids(await rig.claim('bus'))
-  expect(eventIds).toHaveLength(1)
-  expect((await execute('SELECT balance FROM accounts')).rows).toEqual([{ balance: 100 }])
-  expect(log.mock.calls).toEqual(Array.from({ length: 4 }, () => [`Already credited by event ${eventIds[0]}`]))
-})
+    const eventIds = ids(await rig.claim('bus'))
+    expect(eventIds).toHaveLength(1)
+    expect((await execute('SELECT balance FROM accounts')).rows).toEqual([{ balance: 100 }])
+    expect(log.mock.calls).toEqual(Array.from({ length: 4 }, () => [`Already credited by event ${eventIds[0]}`]))
+  },
+)

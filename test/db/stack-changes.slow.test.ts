@@ -68,7 +68,7 @@ const changes: Readonly<Record<string, Change>> = {
     to: { id: 'Events' },
     refused: { reason: renameAdvice, advised: { id: 'Events', installation: FIRST } },
   },
-  'the construct is moved after a rotation': {
+  'the construct is moved after a secret rotation': {
     prepare: (_, stack) => account.rotateRelay(stack),
     to: { id: 'Events', installation: FIRST },
   },
@@ -83,14 +83,14 @@ const changes: Readonly<Record<string, Change>> = {
     as: 'second stack',
     to: { stackId: 'Store', installation: FIRST },
   },
-  'the stack is replaced by one that takes over': {
+  'the stack is replaced by one that sets takeOverFrom': {
     as: 'second stack',
     to: takeover,
     waits: { rollback: createDeployStep({ takeOverFrom: `${FIRST}_b`, source: FIRST }) },
   },
   'the stack is destroyed and deployed again': { as: 'recreated stack', to: {} },
   "the relay's secret is replaced": { to: { relaySecret: 'replaced' } },
-  "the master's secret is replaced": { to: { masterSecret: 'replaced' } },
+  "the master user's secret is replaced": { to: { masterSecret: 'replaced' } },
   'the cluster is replaced by a restored one': { to: { cluster: 'restored' } },
   'the cluster is replaced by an empty one': {
     to: { cluster: 'empty' },

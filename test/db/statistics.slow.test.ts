@@ -42,10 +42,10 @@ const addOneKeyElsewhere = () => addBacklog({ key: `'hot'`, destination: `'elsew
 /** Only PostgreSQL's statistics can be missing or include page counts and column values. */
 const historiesOnPostgres: Histories = {
   'are missing': [addBacklog],
-  'describe many pages without a row': [addBacklog, () => deleteAllBut(0), analyze, addBacklog],
-  'describe many pages with one row': [addScheduled, () => deleteAllBut(1), analyze, addBacklog],
-  'know only one key at another destination': [addOneKeyElsewhere, analyze, addBacklog],
-  'know only scheduled events without a key': [addScheduled, analyze, addBacklog],
+  'describe bloated tables with no rows': [addBacklog, () => deleteAllBut(0), analyze, addBacklog],
+  'describe bloated tables with one row': [addScheduled, () => deleteAllBut(1), analyze, addBacklog],
+  'cover only one key at another destination': [addOneKeyElsewhere, analyze, addBacklog],
+  'cover only scheduled events without a key': [addScheduled, analyze, addBacklog],
 }
 const histories: Histories = {
   ...(rig.engine === 'postgres' ? historiesOnPostgres : {}),
@@ -56,41 +56,44 @@ const histories: Histories = {
 // MySQL also counts rows in a call's temporary tables.
 const allowedEntries = rig.engine === 'postgres' ? BACKLOG / 3 : (BACKLOG * 2) / 3
 
-test.each(Object.entries(histories))('no hot statement scans a table when the statistics %s', async (_, steps) => {
-  await rig.empty()
-  for (const step of steps) {
-    await step()
-  }
-  const { claim, settle, write, act, store, measure } = await rig.newSession()
-  const expectBounded = async <Result>(name: string, call: () => Promise<Result>): Promise<Result> => {
-    const { result, entries } = await measure(call)
-    expect.soft(entries, name).toBeLessThan(allowedEntries)
-    return result
-  }
+test.each(Object.entries(histories))(
+  'no frequently run statement scans a table when the planner statistics %s',
+  async (_, steps) => {
+    await rig.empty()
+    for (const step of steps) {
+      await step()
+    }
+    const { claim, settle, write, act, store, measure } = await rig.newSession()
+    const expectBounded = async <Result>(name: string, call: () => Promise<Result>): Promise<Result> => {
+      const { result, entries } = await measure(call)
+      expect.soft(entries, name).toBeLessThan(allowedEntries)
+      return result
+    }
 
-  await expectBounded('insert', () => write('A', 'new', BATCH))
-  expect(await expectBounded('claim at an idle destination', () => claim('other'))).toEqual([])
+    await expectBounded('insert', () => write('A', 'new', BATCH))
+    expect(await expectBounded('claim at an idle destination', () => claim('other'))).toEqual([])
 
-  const events = await expectBounded('claim', () => claim('q', { maxRows: BATCH, suspects: 'all' }))
-  expect(events).toHaveLength(BATCH)
-  await expectBounded('settle deliveries', () => settle('q', events.slice(0, 51), delivered))
-  await expectBounded('settle failures', () => settle('q', events.slice(51, 61), failed))
-  await expectBounded('settle retries', () => settle('q', events.slice(61), retryAfter(3_600_000)))
+    const events = await expectBounded('claim', () => claim('q', { maxRows: BATCH, suspects: 'all' }))
+    expect(events).toHaveLength(BATCH)
+    await expectBounded('settle deliveries', () => settle('q', events.slice(0, 51), delivered))
+    await expectBounded('settle failures', () => settle('q', events.slice(51, 61), failed))
+    await expectBounded('settle retries', () => settle('q', events.slice(61), retryAfter(3_600_000)))
 
-  // The batch included only the first of a key's two events, so the second is now blocked.
-  const expiring = await expectBounded('claim beside a blocked key', () => claim('q', { maxRows: BATCH, leaseMs: 0 }))
-  await expectBounded('claim after a lease expired', () => claim('q', { maxRows: BATCH }))
-  expect(await expectBounded('settle a lost lease', () => settle('q', expiring, delivered))).toHaveLength(
-    expiring.length,
-  )
+    // The batch included only the first of a key's two events, so the second is now blocked.
+    const expiring = await expectBounded('claim beside a blocked key', () => claim('q', { maxRows: BATCH, leaseMs: 0 }))
+    await expectBounded('claim after a lease expired', () => claim('q', { maxRows: BATCH }))
+    expect(await expectBounded('settle a lost lease', () => settle('q', expiring, delivered))).toHaveLength(
+      expiring.length,
+    )
 
-  await expectBounded('read a payload', () => store.readPayload(events[0]!.id))
-  expect(await expectBounded('cleanup', () => cleanUpOnce(store, 0, BATCH))).toBe(51)
-  expect(await expectBounded('redrive by id', () => act('redrive', { ids: ids(events.slice(51, 61)) }))).toBe(10)
+    await expectBounded('read a payload', () => store.readPayload(events[0]!.id))
+    expect(await expectBounded('cleanup', () => cleanUpOnce(store, 0, BATCH))).toBe(51)
+    expect(await expectBounded('redrive by id', () => act('redrive', { ids: ids(events.slice(51, 61)) }))).toBe(10)
 
-  await query(`UPDATE outbox.queue SET destination = '' WHERE ordering_key = 'new'`)
-  await expectBounded('claim that routes events', () => claim('q', { maxRows: BATCH }))
-})
+    await query(`UPDATE outbox.queue SET destination = '' WHERE ordering_key = 'new'`)
+    await expectBounded('claim that routes events', () => claim('q', { maxRows: BATCH }))
+  },
+)
 
 /**
  * Writes, delivers and deletes 40 events with idempotency keys. Returns the entries read by each step.

@@ -29,7 +29,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
 
   return [
     {
-      name: 'cdk bootstrap and cdk deploy, the migration with its own role',
+      name: 'cdk bootstrap and cdk deploy succeed with IAM enforced',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName, ...config))
@@ -38,7 +38,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
       },
     },
     {
-      name: 'the relay has the permissions for its queue',
+      name: 'the relay has permission to send to its queue',
       async check() {
         const id = await site.write('OrderCreated')
         await account.received(orders, id)
@@ -46,7 +46,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
       },
     },
     {
-      name: 'the relay has the permissions for its bus',
+      name: 'the relay has permission to send to its bus',
       async check() {
         const id = await site.write('CustomerMoved')
         await account.received(bus.target, id)
@@ -54,7 +54,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
       },
     },
     {
-      name: 'without the right to send to a queue the relay is refused, and the event stays pending with that reason',
+      name: "an event stays pending with AccessDenied if the relay isn't allowed to send to its queue",
       async check() {
         const id = await site.write('WithheldOrder')
         const { status, code } = await until('an attempt', TICK_SECONDS, signal, async () => {

@@ -9,7 +9,7 @@ export function exampleSteps(site: Site): Promise<readonly Step[]> {
   const { account, cdk } = site
   return Promise.resolve([
     {
-      name: 'cdk deploy of examples/cdk/app.mjs',
+      name: 'cdk deploy creates the stack in examples/cdk/app.mjs',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName))
@@ -20,7 +20,7 @@ export function exampleSteps(site: Site): Promise<readonly Step[]> {
       },
     },
     {
-      name: 'each outbox has a schema and a name of its own',
+      name: 'each outbox has a separate schema and installation name',
       async check() {
         const { names } = await site.row(
           'SELECT (SELECT installation FROM orders.meta) || $$, $$ || (SELECT installation FROM billing.meta) AS names',
@@ -30,7 +30,7 @@ export function exampleSteps(site: Site): Promise<readonly Step[]> {
       },
     },
     {
-      name: 'an event of the first arrives in the queue',
+      name: 'an event from the orders outbox arrives in the queue',
       async check() {
         const id = await site.write('OrderCreated', undefined, 'orders')
         const body = await account.received(await account.queueLike('Shop-Shipping'), id)
@@ -39,7 +39,7 @@ export function exampleSteps(site: Site): Promise<readonly Step[]> {
       },
     },
     {
-      name: 'an event of the second arrives on the bus',
+      name: 'an event from the billing outbox arrives on the bus',
       async check() {
         const target = await account.listenToBusLike('Shop')
         const id = await site.write('InvoiceSent', undefined, 'billing')

@@ -34,7 +34,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
 
   return [
     {
-      name: 'npx cdk bootstrap',
+      name: 'npx cdk bootstrap succeeds',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName, ...config))
@@ -42,7 +42,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'npx cdk deploy puts the relay on an existing cluster',
+      name: 'npx cdk deploy creates the relay for an existing cluster',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await cdk.deploy(...config))
@@ -52,7 +52,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'the migration ran: the schema is there, and a database user for each function',
+      name: 'the migration creates the schema and the relay, cleanup and monitor database users',
       async check() {
         const meta = await site.row('SELECT installation, schema_version::text AS version FROM outbox.meta')
         assert(meta['installation'] === 'orders', `installation is ${meta['installation'] ?? 'not recorded'}`)
@@ -71,7 +71,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'a failed migration fails the deployment, with its reason in the events, and is rolled back',
+      name: 'a failed migration rolls back the deployment and reports the reason in the stack events',
       async check() {
         await site.outbox('migrate', '--schema', 'taken', '--installation', 'somebody-else')
         const { code } = await cdk.deploy(...failing)
@@ -91,7 +91,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'a resource fails after the migration, and the rollback restores the routes that the relay serves',
+      name: 'the rollback restores the previous routes if a resource fails after the migration',
       async check() {
         const { code } = await cdk.deploy(...second, '-c', 'fail=last')
         assert(code !== 0, 'the deployment succeeded')
@@ -113,7 +113,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'the relay of before goes on: a scheduled invocation takes a row of an SDK client to the queue',
+      name: 'after the rollback, a scheduled invocation delivers a new event to the queue',
       async check() {
         const id = await site.write('OrderCreated')
         const body = JSON.parse(await account.received(orders, id)) as {
@@ -125,7 +125,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'another one arrives behind the bus, by its rule',
+      name: "an event routed to the bus reaches a rule's target and is marked as delivered",
       async check() {
         const id = await site.write('CustomerMoved')
         await account.received(bus.target, id)
@@ -137,7 +137,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'an update to another configuration takes effect',
+      name: 'a stack update that adds a destination and a route takes effect',
       async check() {
         mustSucceed(await cdk.deploy(...second))
         const id = await site.write('AuditRequested')
@@ -148,7 +148,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
-      name: 'npx cdk destroy removes the stack and no event',
+      name: 'npx cdk destroy removes the stack without deleting any events',
       async check() {
         const pendingId = await site.write('OrderLeftBehind', 'a destination that does not exist')
         const countEvents = async () => (await site.row('SELECT count(*)::text AS events FROM outbox.events'))['events']

@@ -104,13 +104,13 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'it compiles, and its tests pass',
+      name: 'the example compiles and passes its tests',
       async check() {
         return compileAndTest(project)
       },
     },
     {
-      name: 'one cdk deploy creates everything',
+      name: 'a single cdk deploy creates the stacks and seeds the database',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName, '-c', `project=${project}`))
@@ -121,7 +121,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'an order changes the stock, although three responses of the Data API are lost',
+      name: 'an order reduces the stock once even if three Data API responses are lost',
       onFailure: 'ends-the-run',
       async check() {
         const calls = [{ match: 'INSERT INTO orders' }, { operation: 'CommitTransaction' }, { match: 'UPDATE stock' }]
@@ -144,7 +144,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'neither a repeated request nor a duplicate message changes it again',
+      name: 'neither a repeated request nor a duplicate message reduces the stock again',
       async check() {
         assert.match(await putOrder(), /^200 /)
         assert.deepEqual(await site.row('SELECT count(*)::text AS events FROM outbox.events'), { events: '1' })
@@ -164,7 +164,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'the inbox has pruned itself, and the consumer in the other stack has the order',
+      name: 'the inbox prunes an expired record, and the consumer in the second stack handles the order',
       async check() {
         const count = async (rows: string) => (await site.row(`SELECT count(*)::text AS count FROM ${rows}`))['count']
         assert.equal(await count("outbox.inbox_events WHERE event_id = 'old'"), '0')
@@ -174,7 +174,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
     },
     {
       // The local PostgreSQL does not ask these users for a password, so no other step would notice a wrong one.
-      name: 'each user has the password of its secret, which is in no log',
+      name: "each database user's password matches its secret and isn't logged",
       async check() {
         const cdkLog = await readFile(path.join(directory, 'logs', 'cdk.log'), 'utf8')
         for (const { username, password } of await readCredentials()) {
@@ -189,7 +189,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: "the stack's output connects the command line, which follows the event",
+      name: "the CLI connects using the stack's Connect output and shows the event as delivered",
       async check() {
         const { Connect = '' } = await account.stackOutputs('Shop')
         const { id = '' } = await site.row('SELECT id::text FROM outbox.events')
@@ -231,7 +231,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'a new migration precedes the new code, and the users stay',
+      name: 'a redeployment runs a new migration before updating the code and keeps the database credentials',
       async check() {
         const before = await readCredentials()
         const statements = [
@@ -258,7 +258,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'the example of 0.5.0 compiles and passes its tests with this build',
+      name: 'the example from 0.5.0 compiles and passes its tests with this build',
       async check() {
         const archive = path.join(directory, 'first-example.tar')
         await run(root, 'git', 'archive', '--output', archive, FIRST_EXAMPLE, 'examples/serverless')

@@ -34,10 +34,10 @@ export async function terraformSteps(site: Site, signal: AbortSignal): Promise<r
 
   return [
     { name: 'apply creates a queue and the relay for it', onFailure: 'ends-the-run', check: () => terraform.apply() },
-    { name: 'the second plan is empty', check: () => terraform.planIsEmpty() },
+    { name: 'a plan after the first apply shows no changes', check: () => terraform.planIsEmpty() },
     { name: 'a scheduled relay delivers an event', check: () => deliver(site, 'OrderPlaced', 'orders') },
     {
-      name: 'a failed migration fails the apply with its reason, and the next apply too, and neither changes the relay',
+      name: 'a failing migration fails two consecutive applies with its reason and leaves the relay unchanged',
       async check() {
         const reason = 'whose functions would be locked out'
         const before = await getConfiguration(lambda, 'relay')
@@ -50,9 +50,12 @@ export async function terraformSteps(site: Site, signal: AbortSignal): Promise<r
         return reason
       },
     },
-    { name: 'the old relay goes on, with the old routes', check: () => deliver(site, 'AuditRequested', 'orders') },
     {
-      name: 'an update with a new route takes effect, and leaves an empty plan',
+      name: 'the relay keeps delivering with the previous routes after a failed apply',
+      check: () => deliver(site, 'AuditRequested', 'orders'),
+    },
+    {
+      name: 'a new route takes effect, and the next plan shows no changes',
       async check() {
         const summary = await terraform.apply(second)
         await terraform.planIsEmpty()
@@ -60,7 +63,7 @@ export async function terraformSteps(site: Site, signal: AbortSignal): Promise<r
       },
     },
     {
-      name: 'destroy removes the functions and no event',
+      name: 'destroy removes the functions without deleting any events',
       async check() {
         const before = await countEvents()
         await terraform.destroy()
@@ -85,9 +88,13 @@ export async function terraformDriftSteps(site: Site, signal: AbortSignal): Prom
   }
 
   return [
-    { name: 'apply', onFailure: 'ends-the-run', check: () => terraform.apply(stored) },
     {
-      name: 'the state has no password',
+      name: 'apply succeeds with the settings stored in secrets',
+      onFailure: 'ends-the-run',
+      check: () => terraform.apply(stored),
+    },
+    {
+      name: "the Terraform state doesn't contain the functions' database passwords",
       async check() {
         const logins = await Promise.all(Object.values(await terraform.secretArns()).map(readCredentials))
         assert.deepEqual(logins.map(({ username }) => username).sort(), [
@@ -103,7 +110,7 @@ export async function terraformDriftSteps(site: Site, signal: AbortSignal): Prom
       },
     },
     {
-      name: 'a rotation leaves the plan empty',
+      name: 'a plan after a secret rotation shows no changes',
       async check() {
         // MiniStack does not call a rotation function, so this takes the steps of Secrets Manager.
         const request = { SecretId: (await terraform.secretArns())['relay'], ClientRequestToken: randomUUID() }
@@ -117,7 +124,7 @@ export async function terraformDriftSteps(site: Site, signal: AbortSignal): Prom
       },
     },
     {
-      name: 'the migration refuses a destination that the plan cannot check',
+      name: 'apply fails if a Kafka destination uses IAM authentication without clusterArn',
       async check() {
         const kafka = { type: 'kafka', bootstrapServers: '127.0.0.1:1', topic: 'orders', auth: 'iam' }
         const reason = 'requires clusterArn'
@@ -126,7 +133,7 @@ export async function terraformDriftSteps(site: Site, signal: AbortSignal): Prom
       },
     },
     {
-      name: 'an apply restores code that somebody replaced, and keeps the rotated password',
+      name: 'apply restores function code that was replaced outside Terraform and keeps the rotated password',
       async check() {
         const arn = (await terraform.secretArns())['relay']
         const [login, monitor] = [await readCredentials(arn), await getConfiguration(lambda, 'monitor')]
@@ -141,7 +148,7 @@ export async function terraformDriftSteps(site: Site, signal: AbortSignal): Prom
       },
     },
     {
-      name: 'an apply after a destroy delivers again',
+      name: 'the relay delivers events after it is destroyed and recreated',
       async check() {
         await terraform.destroy()
         await terraform.apply(stored)

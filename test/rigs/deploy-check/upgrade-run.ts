@@ -47,7 +47,7 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
   let waitingId: string
   return [
     {
-      name: 'that release deploys',
+      name: 'the old release deploys',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await previous.run('bootstrap', environmentName, ...config))
@@ -64,7 +64,7 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       },
     },
     {
-      name: 'it delivers one event, and another one waits in the outbox',
+      name: 'the old release delivers one event and stores another that is scheduled for later',
       onFailure: 'ends-the-run',
       async check() {
         deliveredId = await site.write('OrderPlaced')
@@ -86,7 +86,7 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       },
     },
     {
-      name: 'this release deploys over it, and replaces no resource that holds data',
+      name: 'the upgrade succeeds without replacing any stateful resources',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await site.cdk.deploy(...config))
@@ -111,7 +111,7 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       },
     },
     {
-      name: "the schedule starts this release's relay, and the last pass of the previous one is over",
+      name: 'the schedule invokes the upgraded relay at least twice',
       async check() {
         // A pass lasts longer than one tick and less than two.
         await until(`two passes of ${relayVersion}`, 2 * TICK_SECONDS, signal, async () => {
@@ -122,7 +122,7 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       },
     },
     {
-      name: "the event that waited arrives in the queue, and through a consumer's rule on the bus",
+      name: 'the event scheduled before the upgrade reaches both the queue and the bus',
       async check() {
         await site.outbox('send', '--id', waitingId, '--reason', 'The upgrade is complete')
         for (const queue of before.queues) {
@@ -132,7 +132,7 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       },
     },
     {
-      name: 'a new event arrives in both',
+      name: 'an event written after the upgrade reaches both the queue and the bus',
       async check() {
         const id = await site.write('OrderShipped')
         for (const queue of before.queues) {

@@ -13,12 +13,12 @@ const rule = (name: string, checks: Rule['checks']): Rule => ({ name, checks })
 
 export const rules: readonly Rule[] = [
   // Promise 1
-  rule('every event is delivered in the end, unless it waits for an operator or a route', {
+  rule('every event is eventually delivered unless it is waiting for an operator or a route', {
     drained: (_, model) => assertNone(model.deliverable(), 'never delivered'),
   }),
 
   // Promises 3 and 8
-  rule('no event is claimed before an earlier one of its key', {
+  rule('no event is claimed before an earlier event with the same key', {
     claimed({ lease: { entries } }, model) {
       const overtakes = (entry: Entry, index: number): boolean =>
         model.aheadOf(entry).some((earlier) => !entries.slice(0, index).includes(earlier))
@@ -26,7 +26,7 @@ export const rules: readonly Rule[] = [
     },
   }),
 
-  rule('a reroute leaves no earlier event of a key behind', {
+  rule('a bulk reroute never moves an event without the earlier events that have the same key', {
     acted({ action, only, changed }, model) {
       if (action !== 'reroute' || only !== null) {
         return
@@ -37,23 +37,23 @@ export const rules: readonly Rule[] = [
   }),
 
   // Promise 5
-  rule('no two relays hold an event at the same time', {
+  rule('an event is never leased to two relays at the same time', {
     claimed: ({ lease }, model) => assertNone(filterInFlight(lease.entries, model), 'claimed while in flight'),
   }),
 
-  rule('a relay that lost its lease changes nothing', {
+  rule("a relay that lost its lease can't change the status of its events", {
     settledTooLate({ lease, before, after }, model) {
       assertNone(lease.untilMs > model.nowMs ? lease.entries : [], 'lost before the end of its lease')
       deepStrictEqual(formatRows(after), formatRows(before))
     },
   }),
 
-  rule('a repeated call has the same answer, and changes nothing', {
+  rule('a repeated database call returns the same result and has no further effect', {
     repeated: ({ first, second }) => deepStrictEqual(second, first),
   }),
 
   // Promise 6
-  rule('an attempt is charged only if the relay says so', {
+  rule('an attempt counts toward maxAttempts only if the relay reports that it should', {
     claimed: ({ lease, claimed }) =>
       deepStrictEqual(
         claimed.map(({ countedAttempts }) => countedAttempts),
@@ -62,7 +62,7 @@ export const rules: readonly Rule[] = [
   }),
 
   // Promises 7 and 8
-  rule('no event is claimed before its time, or after it has failed', {
+  rule('no event is claimed before it is due or after it has failed', {
     claimed({ lease }, model) {
       const mustWait = (entry: Entry): boolean => model.statusOf(entry) !== 'pending' || entry.retryMs > model.nowMs
       assertNone(lease.entries.filter(mustWait), 'claimed too early')
@@ -70,7 +70,7 @@ export const rules: readonly Rule[] = [
   }),
 
   // Promise 13
-  rule('cleanup removes what is past its retention, and nothing else', {
+  rule('cleanup removes exactly the events that are past their retention period', {
     cleanedUp({ retentionMs, deleted }, model) {
       const isNeeded = (event: Event): boolean =>
         model.entries.some((entry) => entry.event === event) ||
@@ -84,11 +84,11 @@ export const rules: readonly Rule[] = [
   }),
 
   // Promise 14
-  rule('an action leaves events in flight alone', {
+  rule('an operator action never changes in-flight events', {
     acted: ({ changed }, model) => assertNone(filterInFlight(changed, model), 'changed while in flight'),
   }),
 
-  rule('an action fills its batch with the events that it applies to', {
+  rule('an operator action changes only eligible events, up to its batch limit', {
     acted(fact, model) {
       const eligibleEntries = model.entriesAt(fact.destination).filter((entry) => appliesTo(entry, fact, model))
       const unexpectedEntries = fact.changed.filter((entry) => !eligibleEntries.includes(entry))
@@ -100,17 +100,17 @@ export const rules: readonly Rule[] = [
     },
   }),
 
-  rule('the dry run, the result and the audit log of an action agree', {
+  rule("an operator action's dry run, result and audit log report the same count", {
     acted: (fact) => assertCountsAgree(fact, fact.changed.length),
     replayed: (fact) => assertCountsAgree(fact, fact.queued.length),
   }),
 
-  rule('a replay takes each event once, and in its former order', {
+  rule('a replay queues each event once, in its original order', {
     replayed: (fact, model) =>
       deepStrictEqual(toNumbers(fact.queued), toNumbers(toReplay(fact, model).slice(0, fact.maxRows))),
   }),
 
-  rule('a replayed event keeps its mark until it is delivered', {
+  rule('a replayed event keeps its replay ID and --again flag until it is delivered', {
     claimed: ({ lease, claimed }) =>
       deepStrictEqual(
         claimed.map(({ replayId, again }) => (replayId === null ? null : { id: replayId, again })),
@@ -119,7 +119,7 @@ export const rules: readonly Rule[] = [
   }),
 
   // Promise 15
-  rule('the backlog counts what the model has, and has an age while an event is due', {
+  rule('the backlog counts match the model, and an age is reported only while an event is due', {
     monitored({ backlogs }, model) {
       const counted = new Set(backlogs.map(({ destination }) => destination))
       const uncounted = model.entries.filter(({ destination }) => !counted.has(destination))
@@ -145,19 +145,19 @@ export const rules: readonly Rule[] = [
     inspected: ({ status }, model) => deepStrictEqual(formatRows(status), formatRows(expectedStatus(model))),
   }),
 
-  rule('a paused destination gets no request', {
+  rule('no event is claimed for a paused destination', {
     claimed: ({ lease }, model) =>
       assertNone(model.paused.has(lease.destination) ? lease.entries : [], 'claimed during a pause'),
   }),
 
-  rule('an erasure never causes a request for one of its events', {
+  rule('an erasure never unblocks the delivery of an event that it is erasing', {
     claimed({ lease }) {
       const released = lease.entries.filter(({ isUnblockedByErasure }) => isUnblockedByErasure)
       assertNone(released, 'claimed because an erasure had removed the event before it')
     },
   }),
 
-  rule('an erasure removes all of its events and no other, and waits only for those in flight', {
+  rule('an erasure deletes exactly the matching events and waits only for those in flight', {
     erased({ matching, deleted, isDone }, model) {
       const leasedEntries = filterInFlight(model.entries, model).filter(({ event }) => matching.includes(event))
       const erasedInFlight = leasedEntries.filter(({ event }) => deleted.includes(event))

@@ -65,7 +65,7 @@ let oldest = new Map<string, SynthesizedStack>()
 
 const steps: readonly Step[] = [
   {
-    name: `the package installs beside aws-cdk-lib ${OLDEST_CDK}`,
+    name: `the package installs with aws-cdk-lib ${OLDEST_CDK}`,
     onFailure: 'ends-the-run',
     async check() {
       await run('.', ['npm', 'pack', '--pack-destination', directory])
@@ -105,7 +105,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'each profile and connection has the resources and messages of the current CDK',
+    name: 'each profile and connection type synthesizes the same resources and messages as with the current CDK',
     async check() {
       oldest = await synthesize(project, 'app.ts', 'oldest')
       const current = await synthesize('.', APP, 'current')
@@ -125,7 +125,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'no message remains in an app that encrypts every queue and topic, and has followed the advice',
+    name: 'an app that encrypts every queue and topic as recommended synthesizes without warnings',
     check() {
       for (const keyLocation of ['same', 'earlier']) {
         assert.deepStrictEqual(oldest.get(`key-in-${keyLocation}-stack`)?.messages, [])
@@ -134,7 +134,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'a created cluster says that it needs a later CDK',
+    name: 'cluster.create reports that it requires a newer CDK version',
     async check() {
       const program = `
         const { OutboxRelayStack, readStackConfig } = require('${manifest.name}/cdk')

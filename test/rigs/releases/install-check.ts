@@ -95,7 +95,7 @@ async function readInstalledFiles(project: string): Promise<Map<string, string>>
 
 const steps: readonly Step[] = [
   {
-    name: 'the tarball installs',
+    name: 'the package installs from its tarball',
     onFailure: 'ends-the-run',
     async check() {
       await run(checkout, ['npm', 'pack', '--pack-destination', directory])
@@ -103,7 +103,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'the writer loads beside old peers, and what needs a later one says so',
+    name: 'with outdated peer dependencies, the writer loads while the CDK module and CLI report version errors',
     async check() {
       const project = path.join(directory, 'old-peers')
       await mkdir(project)
@@ -138,7 +138,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'the git URL installs',
+    name: 'the package installs from its git URL',
     onFailure: 'ends-the-run',
     async check() {
       const commit = await run(checkout, ['git', 'rev-parse', 'HEAD'])
@@ -146,7 +146,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'both give the same files',
+    name: 'the tarball and the git URL install identical files',
     async check() {
       const [tarball, git] = await Promise.all([readInstalledFiles(projects.tarball), readInstalledFiles(projects.git)])
       const differingFiles = [...new Set([...tarball.keys(), ...git.keys()])].filter(
@@ -181,7 +181,7 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'it writes an event with a prerelease of Drizzle 1.0',
+    name: 'the package writes an event with a prerelease of Drizzle 1.0',
     async check() {
       await run(projects.tarball, [...install, DRIZZLE_PRERELEASE])
       const service = `
@@ -201,7 +201,7 @@ const steps: readonly Step[] = [
     },
   },
   ...Object.entries(projects).map(([source, project]): Step => ({
-    name: `outbox demo ends with a balanced ledger (${source})`,
+    name: `outbox demo delivers every event in order in the ${source} installation`,
     async check() {
       const output = await run(project, ['node_modules/.bin/outbox', 'demo', '--json'])
       const ledger = JSON.parse(/^\{.*\}$/m.exec(output)?.[0] ?? '{}') as Record<

@@ -79,7 +79,7 @@ function buildSteps(toolchain: Toolchain): readonly Step[] {
       },
     },
     {
-      name: `npm ${npm} installs the tarball twice, and the tutorial's tests pass on Node.js ${node}`,
+      name: `npm ${npm} installs and reinstalls the tarball, and the tutorial's tests pass on Node.js ${node}`,
       async check() {
         const shop = getFolder('shop', toolchain)
         await cp(path.join(root, 'examples/serverless'), shop, { recursive: true })
@@ -97,7 +97,7 @@ function buildSteps(toolchain: Toolchain): readonly Step[] {
       },
     },
     {
-      name: `npm ${npm} installs from git twice`,
+      name: `npm ${npm} installs the package from git and reinstalls it with npm ci`,
       async check() {
         const project = await createProject(getFolder('git', toolchain))
         await runShell(project, `${await installFromGit()}npm ci`, toolchain)

@@ -31,12 +31,12 @@ export const goals: readonly Goal[] = [
     restsOnSql: true,
   }),
   // Attempting each event once takes seven 5-second rounds of eight requests.
-  goal('a new event behind 50 that hang waits for one try of each at most', {
+  goal('a new event behind 50 that hang waits for at most one attempt at each of them', {
     quick: 'hang/ahead50/rate=0.2/seconds=70',
     more: ['hang/ahead50/rate=0.1/seconds=600', 'hang/ahead50'],
     limits: { longestWait: 35 },
   }),
-  goal('the backlog does not grow if 5 % of the events hang', {
+  goal('healthy events arrive within 10 s if 5% of events hang', {
     quick: 'hang/steady5/seconds=30',
     more: ['hang/steady5/seconds=600'],
     limits: { medianWait: 0.999, longestWait: 10 },
@@ -50,7 +50,7 @@ export const goals: readonly Goal[] = [
     limits: { resumedAfter: 15 },
     restsOnSql: true,
   }),
-  goal('with few ordering keys, the last one resumes within 22 s of the end of an outage', {
+  goal('with few ordering keys, delivery resumes for every key within 22 s of the end of an outage', {
     quick: '503/outage100/keys=15/rate=0.5/backlog=60',
     more: ['503', '500', 'refused', 'hang'].flatMap((fault) =>
       ['/keys=10', '/keys=15/size=10/relays=3'].map((shape) => `${fault}/outage100/rate=3${shape}`),
@@ -68,48 +68,48 @@ export const goals: readonly Goal[] = [
     limits: { claimedPerAccepted: 1.5 },
     restsOnSql: true,
   }),
-  goal('events that are buried among failing ones arrive once another is accepted', {
+  goal('healthy events in the middle of a failing backlog arrive within 10 s if newer events are accepted', {
     quick: '503/sandwich400/rate=0/backlog=1/seconds=6',
     more: ['', '/size=10', '/size=10/partial', '/relays=3', '/host=drain'].flatMap((shape) =>
       ['500', 'refused'].map((fault) => `${fault}/sandwich1000/rate=0/backlog=5/seconds=20${shape}`),
     ),
     limits: { longestWait: 10, left: 0 },
   }),
-  goal('a rate limit refuses at most 500 requests for 2,000 events in batches of ten', {
+  goal('at most 500 requests are throttled while 2,000 events are delivered in batches of ten', {
     quick: '429/limit100/size=10/rate=0/seconds=30',
     more: ['429/limit100/size=10/rate=2/seconds=60', '429/limit100/size=10/rate=2/seconds=60/db=30'],
     limits: { troubled: 500, left: 0 },
   }),
-  goal('brief throttling does not end a pass that drains', {
+  goal('a run in the drain profile delivers its backlog despite brief throttling', {
     quick: '429/outage2/host=drain/rate=0/backlog=30/seconds=15',
     more: ['429/outage1/host=drain/rate=0/backlog=1/seconds=15'],
     limits: { left: 0 },
   }),
-  goal('a pass that drains waits for a brief Retry-After, and sends nothing meanwhile', {
+  goal('a run in the drain profile waits for a brief Retry-After to elapse before sending again', {
     quick: '429ra/outage3/host=drain/rate=0/backlog=30/seconds=15',
     more: [],
     limits: { left: 0, tooEarly: 0 },
   }),
-  goal('events that fail quickly add at most 10 s to the wait of any other', {
+  goal('events that fail quickly add at most 10 s to the latency of healthy events', {
     quick: '503/ahead200/rate=0/backlog=20/seconds=12',
     more: ['503/steady30/seconds=60', '503/burst500/keys=50/seconds=30'],
     limits: { longestDelay: 10 },
   }),
-  goal("a poison event's neighbours arrive within 90 s, even if another follows every minute", {
+  goal('events claimed with a poison event arrive within 90 s, even with a new poison event every minute', {
     quick: 'crash/ahead1/backlog=9/rate=0/every=60/seconds=95',
     more: ['/rate=0', '/rate=2', '/rate=2/keys=5', '/rate=2/size=10'].map(
       (shape) => `crash/ahead1/backlog=9/every=60/seconds=420${shape}`,
     ),
     limits: { longestWait: 90, medianWait: 35 },
   }),
-  goal('a relay of the earlier release works beside a current one', {
+  goal('relays from the earlier and current releases can deliver from the same outbox', {
     quick: '500/burst100/relays=2/earlier=1/rate=2/seconds=10',
     more: ['500/burst500/seconds=60', '503/burst500/seconds=60', '429ra/steady1/seconds=60'].map(
       (name) => `${name}/relays=2/earlier=1`,
     ),
     limits: { medianWait: 5, longestDelay: Infinity },
   }),
-  goal('a relay of the earlier release still finds buried events after a rollback', {
+  goal('after a rollback, the earlier release delivers healthy events in the middle of a failing backlog', {
     quick: '500/sandwich1000/rate=0/backlog=5/seconds=20/earlier=1',
     more: [],
     limits: { longestWait: 10, left: 0 },

@@ -79,7 +79,7 @@ const outage = {
 const outages: readonly Incident[] = [
   {
     ...outage,
-    name: 'a 503 to every request, right after events of another type were accepted',
+    name: 'a destination returns 503 for every request just after accepting another event type',
     scenario: '503/outage600/rate=0/othertype',
     changes: { atOnset: [{ count: 25, isBad: true }] },
     begin: ({ service }) => service.write([{ count: 10, isBad: false }]),
@@ -88,14 +88,14 @@ const outages: readonly Incident[] = [
   },
   {
     ...outage,
-    name: 'refused connections',
+    name: 'a destination refuses connections',
     scenario: 'refused/outage600/rate=0/backlog=5',
     evidence: /it is down/,
     advice: /check that the endpoint is running/,
   },
   {
     ...outage,
-    name: 'a 400 to every request',
+    name: 'a destination returns 400 for every request',
     scenario: '500/outage600/rate=0/backlog=25',
     fault: classifyHttpStatus(400),
     evidence: /it is reachable but rejects every request/,
@@ -103,7 +103,7 @@ const outages: readonly Incident[] = [
   },
   {
     ...outage,
-    name: 'a deleted bus',
+    name: 'the event bus has been deleted',
     scenario: '500/outage600/rate=0/backlog=25',
     fault: {
       kind: 'destination-fault',
@@ -118,7 +118,7 @@ const outages: readonly Incident[] = [
   },
   {
     ...outage,
-    name: 'an explicit deny',
+    name: 'a service control policy denies access to the queue',
     scenario: '500/outage600/rate=0/backlog=25',
     fault: {
       kind: 'destination-fault',
@@ -134,7 +134,7 @@ const outages: readonly Incident[] = [
 
 const rejections: readonly Incident[] = [
   {
-    name: 'a 400 to one type, of which some events have failed and others are pending',
+    name: '400 responses for one event type have left some events failed and others pending',
     scenario: '500/steady40/rate=4/othertype',
     fault: classifyHttpStatus(400),
     begin: allowFewAttempts,
@@ -146,7 +146,7 @@ const rejections: readonly Incident[] = [
     follow: repairDestination,
   },
   {
-    name: 'a 500 to one version',
+    name: 'a destination returns 500 for one event version',
     scenario: '500/ahead3/rate=2/otherversion',
     lookAfter: 7,
     cause: 'events-retrying',
@@ -156,7 +156,7 @@ const rejections: readonly Incident[] = [
     follow: repairDestination,
   },
   {
-    name: 'a 403 to events that look like all others',
+    name: 'a destination returns 403 for some events but accepts others with the same type and version',
     scenario: '500/ahead3/rate=2',
     fault: classifyHttpStatus(403),
     lookAfter: 7,
@@ -167,7 +167,7 @@ const rejections: readonly Incident[] = [
     follow: repairDestination,
   },
   {
-    name: 'a few events that hang',
+    name: 'the requests for a few events hang',
     scenario: 'hang/ahead2/rate=2/othertype',
     lookAfter: 7,
     cause: 'events-retrying',
@@ -177,7 +177,7 @@ const rejections: readonly Incident[] = [
     follow: repairDestination,
   },
   {
-    name: 'so many events that hang that the relays back off',
+    name: 'so many requests hang that the relays back off',
     scenario: 'hang/ahead20/rate=2',
     // After a while, all new events hang.
     begin: ({ clock, scenario }) => void clock.sleep(13_000).then(() => Object.assign(scenario, { badShare: 1 })),
@@ -190,7 +190,7 @@ const rejections: readonly Incident[] = [
     follow: repairDestination,
   },
   {
-    name: 'an invalid event',
+    name: 'a destination rejects an event as invalid',
     scenario: '500/ahead1/rate=0/backlog=5',
     fault: buildRejection('InvalidMessageContents', 'no'),
     lookAfter: 1,
@@ -199,7 +199,7 @@ const rejections: readonly Incident[] = [
     advice: /Check whether .* discard the event.*\noutbox discard --id/,
   },
   {
-    name: 'an event type that is too long, and no other traffic',
+    name: 'an event type is too long and there is no other traffic',
     scenario: '500/ahead1/rate=0/backlog=0',
     fault: buildRejection(
       'DetailTypeTooLong',
@@ -212,7 +212,7 @@ const rejections: readonly Incident[] = [
     excluded: /the entire destination/,
   },
   {
-    name: 'a queue whose size limit was lowered',
+    name: "events exceed a queue's reduced message size limit",
     scenario: '500/ahead3/rate=0/backlog=5',
     fault: buildRejection('TooLarge', createTooLargeFailure(300_000, attributeLimit(262_144)!, 'the queue').reason),
     lookAfter: 1,
@@ -223,7 +223,7 @@ const rejections: readonly Incident[] = [
     follow: repairDestination,
   },
   {
-    name: 'an event that crashes every relay',
+    name: 'an event crashes every relay that sends it',
     scenario: 'crash/ahead1/rate=0',
     lookAfter: 52,
     cause: 'poison-event',
@@ -237,7 +237,7 @@ const lookAfter = 20
 
 const backlogs: readonly Incident[] = [
   {
-    name: 'full request slots at a destination that answers in 400 ms',
+    name: 'requestsInFlight is too low for a destination that responds in 400 ms',
     scenario: 'none/backlog300/latency=400/rate=0',
     begin: ({ destination }) => (destination.pace = { requestsInFlight: 2 }),
     lookAfter,
@@ -249,7 +249,7 @@ const backlogs: readonly Incident[] = [
     faster: 1.7,
   },
   {
-    name: 'events that hang and fill the slots',
+    name: 'hanging requests use up requestsInFlight and delay other events',
     scenario: 'hang/steady20/rate=12',
     lookAfter: 22,
     cause: 'events-retrying',
@@ -260,7 +260,7 @@ const backlogs: readonly Incident[] = [
     faster: 1.7,
   },
   {
-    name: 'a maxPerSecond below the rate of writes',
+    name: 'maxPerSecond is lower than the write rate',
     scenario: 'none/backlog80/pace=1/rate=2',
     lookAfter,
     cause: 'backlog-growing',
@@ -271,7 +271,7 @@ const backlogs: readonly Incident[] = [
     faster: 2,
   },
   {
-    name: 'one ordering key for all events',
+    name: 'a backlog grows because all events have the same ordering key',
     scenario: 'none/backlog20/keys=1/latency=1000/rate=2',
     lookAfter,
     cause: 'backlog-growing',
@@ -282,7 +282,7 @@ const backlogs: readonly Incident[] = [
     faster: 2,
   },
   {
-    name: 'slow calls to the database',
+    name: 'slow database calls limit throughput',
     scenario: 'none/backlog400/db=200/rate=0',
     begin: ({ fleet }) => (fleet.settings = { ...fleet.settings, claimRows: 2 }),
     lookAfter,
@@ -294,7 +294,7 @@ const backlogs: readonly Incident[] = [
     faster: 1.7,
   },
   {
-    name: 'a destination that throttles',
+    name: 'a destination throttles requests',
     scenario: '429/backlog200/rate=0',
     changes: { acceptsPerSecond: 2 },
     lookAfter,
@@ -309,7 +309,7 @@ const backlogs: readonly Incident[] = [
 
 const operations: readonly Incident[] = [
   {
-    name: 'a stopped relay',
+    name: 'the relay has stopped',
     scenario: 'none/backlog0/rate=1',
     begin: ({ fleet }) => (fleet.isHalted = true),
     lookAfter: 130,
@@ -319,7 +319,7 @@ const operations: readonly Incident[] = [
     follow: ({ fleet }) => (fleet.isHalted = false),
   },
   {
-    name: 'a missing route',
+    name: 'an event type has no route',
     scenario: 'none/backlog5/rate=0',
     begin: (world) => deploy(world, [DESTINATION]),
     lookAfter: 1,
@@ -329,7 +329,7 @@ const operations: readonly Incident[] = [
     follow: (world) => deploy(world, [DESTINATION], DESTINATION),
   },
   {
-    name: 'events for a misspelled destination',
+    name: 'events are queued for a misspelled destination',
     scenario: 'none/backlog0/rate=0',
     begin: async (world) => {
       await deploy(world, [DESTINATION, 'outt'], 'outt')
@@ -342,7 +342,7 @@ const operations: readonly Incident[] = [
     advice: /reroute the events\noutbox reroute --destination outt --to out /,
   },
   {
-    name: 'a destination that was migrated, but that no running relay has',
+    name: "a destination exists in the database but not in any running relay's configuration",
     scenario: 'none/backlog5/rate=0',
     begin: (world) => deploy(world, [DESTINATION, 'new'], 'new'),
     lookAfter,
@@ -356,7 +356,7 @@ const operations: readonly Incident[] = [
     },
   },
   {
-    name: 'a forgotten pause',
+    name: 'a destination has been left paused',
     scenario: 'none/backlog5/rate=0',
     begin: (world) => operate(world, 'pause'),
     lookAfter: 1,

@@ -1,4 +1,4 @@
-// Runs an incident up to the `outbox status` call. Shared by the advice tests and the runbook examples.
+// Runs an incident up to the `outbox status` call.
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { type Check, checkDeliveries } from '../../../src/operations/format/checks.js'

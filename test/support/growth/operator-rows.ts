@@ -124,20 +124,20 @@ const mixedKeys = `CASE WHEN i % 3 > 0 THEN CONCAT('k', i % 5) END`
 
 const actions: readonly (readonly [name: string, intent: EventIntent, backlog: Backlog])[] = [
   [
-    'discard',
+    'discarding events',
     { action: 'discard', filter: {} },
     { key: mixedKeys, destination: `CASE i % 2 WHEN 0 THEN 'q' ELSE 'other' END` },
   ],
-  ['reroute', { action: 'reroute', filter: { destination: 'q', to: 'other' } }, { key: mixedKeys }],
+  ['rerouting events', { action: 'reroute', filter: { destination: 'q', to: 'other' } }, { key: mixedKeys }],
   [
-    'reroute of half a key',
+    "rerouting half of a key's events",
     { action: 'reroute', filter: { destination: 'q', eventType: 'A0', to: 'other' } },
     { key: `'k'` },
   ],
-  ['retry of failed events', { action: 'redrive', filter: {} }, { state: 'failed' }],
-  ['retry of pending events', { action: 'send', filter: { status: 'pending' } }, { state: 'waiting for a retry' }],
-  ['release', { action: 'release', filter: {} }, { state: 'failed', key: `CONCAT('k', i)` }],
-  ['acknowledge', { action: 'acknowledge', filter: { destination: 'q' } }, {}],
+  ['retrying failed events', { action: 'redrive', filter: {} }, { state: 'failed' }],
+  ['retrying pending events', { action: 'send', filter: { status: 'pending' } }, { state: 'waiting for a retry' }],
+  ['releasing failed events', { action: 'release', filter: {} }, { state: 'failed', key: `CONCAT('k', i)` }],
+  ['acknowledging events', { action: 'acknowledge', filter: { destination: 'q' } }, {}],
 ]
 
 const runAll = (rig: PlanRig, intent: EventIntent, events: number): Promise<number> =>
@@ -160,7 +160,7 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
     },
   })),
   {
-    name: 'an action beside as many settled leases as events',
+    name: 'discarding events while many settled leases remain',
     size: 4,
     window: { postgres: 200_000, mysql: 0 },
     play: async (rig, size) => {
@@ -172,7 +172,7 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
     },
   },
   {
-    name: 'checking the schema beside a long history',
+    name: 'checking the schema of an outbox with a long delivery history',
     // The smaller history fills the counter check's window, which is the same on both engines.
     size: 10_000,
     play: async (rig, size) => {
@@ -191,7 +191,7 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
     },
   },
   {
-    name: 'the monitor',
+    name: "sorting in the monitor's backlog query",
     size: 30,
     play: async (rig, size) => {
       await write(rig, size, {})
@@ -199,7 +199,7 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
     },
   },
   {
-    name: 'a look at a backlog beyond the caps',
+    name: 'inspecting a backlog that is too large to count in full',
     window: { postgres: 0, mysql: 500 },
     play: async (rig, size) => {
       await write(rig, size, { key: mixedKeys })
@@ -234,7 +234,7 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
     },
   },
   {
-    name: 'list with --limit all, through the Data API, of one transaction',
+    name: 'listing all events from one transaction under a response size limit',
     size: 110,
     play: async (rig, size) => {
       await write(rig, size, { type: `'A0'`, hasGrowingIds: true })
@@ -254,7 +254,7 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
     },
   },
   {
-    name: "the cleanup's discard of failed events",
+    name: 'a cleanup batch that discards failed events',
     play: async (rig, size) => {
       await write(rig, size, { state: 'failed' })
       const { result, entries } = await rig.session.measure(() =>

@@ -13,7 +13,7 @@ export const relayRows: readonly GrowthRow[] = shapes.map((shape) => ({
   // MySQL also counts the rows of its temporary tables.
   window: { postgres: 100_000, mysql: 250_000 },
   ...shape,
-  name: `a relay beside ${shape.name}`,
+  name: `with ${shape.name}, a relay`,
   play: (rig, size) => (shape.holdsSnapshot ? rig.underSnapshot(() => play(rig, shape, size)) : play(rig, shape, size)),
 }))
 

@@ -48,20 +48,36 @@ const longTail = { size: 7000, window: { postgres: 0, mysql: 0 }, claims: 2 }
 const blocked = { isBlocked: true, inCi: true } as const
 
 export const shapes: readonly Shape[] = [
-  { name: 'failed heads with one follower each', ...blocked, make: pairs('failed') },
-  { name: 'heads that wait for a retry', ...blocked, claims: 2, make: pairs('waiting for a retry') },
-  { name: 'heads that other relays hold', ...blocked, size: 400, hasLinearClaims: true, make: leasedHeads(3_600_000) },
-  { name: 'heads that were retried during a pause', inCi: true, claims: 3, make: pairs('due since a moment') },
-  { name: 'failed heads under a held snapshot', ...blocked, holdsSnapshot: true, make: pairs('failed') },
+  { name: 'keys that each have one event blocked by a failed event', ...blocked, make: pairs('failed') },
+  { name: 'keys whose first event is waiting for a retry', ...blocked, claims: 2, make: pairs('waiting for a retry') },
   {
-    name: 'failed heads at a destination with a rate limit',
+    name: 'keys whose first event is leased by another relay',
+    ...blocked,
+    size: 400,
+    hasLinearClaims: true,
+    make: leasedHeads(3_600_000),
+  },
+  {
+    name: 'keys whose first event was retried during a pause',
+    inCi: true,
+    claims: 3,
+    make: pairs('due since a moment'),
+  },
+  {
+    name: 'keys blocked by failed events during a long-running transaction',
+    ...blocked,
+    holdsSnapshot: true,
+    make: pairs('failed'),
+  },
+  {
+    name: 'keys blocked by failed events at a rate-limited destination',
     ...blocked,
     size: 500,
     limits: { maxPerSecond: 100, headsOnly: true },
     make: pairs('failed'),
   },
   {
-    name: 'failed heads with ten followers each, in turn',
+    name: 'interleaved keys that each have ten events blocked by a failed event',
     ...blocked,
     claims: 2,
     make: async ({ add }, size) => {
@@ -70,7 +86,7 @@ export const shapes: readonly Shape[] = [
     },
   },
   {
-    name: 'failed heads with 500 followers each, in a row',
+    name: 'keys that each have 500 consecutive events blocked by a failed event',
     ...blocked,
     claims: 2,
     make: async ({ add }, size) => {
@@ -79,7 +95,7 @@ export const shapes: readonly Shape[] = [
     },
   },
   {
-    name: 'failed heads at six destinations',
+    name: 'keys blocked by failed events at six destinations',
     ...blocked,
     size: 600,
     claims: 2,
@@ -94,7 +110,7 @@ export const shapes: readonly Shape[] = [
     },
   },
   {
-    name: 'one failed head with a long tail',
+    name: 'thousands of events blocked by one failed event',
     ...blocked,
     ...longTail,
     make: async ({ add }, size) => {
@@ -103,15 +119,19 @@ export const shapes: readonly Shape[] = [
     },
   },
   {
-    name: 'a long tail of 100 healthy keys',
+    name: 'thousands of healthy events across 100 keys',
     ...blocked,
     ...longTail,
     make: ({ add }, size) => add(size, 'due', roundRobinKeys(100)),
   },
 
-  { name: 'healthy events without keys', make: ({ add }, size) => add(size, 'due') },
-  { name: 'healthy keys of three events', make: ({ add }, size) => add(size, 'due', consecutiveKeys(3)) },
-  { name: 'failed events without followers', isBlocked: true, make: ({ add }, size) => add(size, 'failed', uniqueKey) },
+  { name: 'healthy events that have no ordering key', make: ({ add }, size) => add(size, 'due') },
+  { name: 'three healthy events per key', make: ({ add }, size) => add(size, 'due', consecutiveKeys(3)) },
+  {
+    name: "failed events that don't block other events",
+    isBlocked: true,
+    make: ({ add }, size) => add(size, 'failed', uniqueKey),
+  },
   {
     name: 'failed events that another destination has accepted',
     isBlocked: true,
@@ -122,41 +142,54 @@ export const shapes: readonly Shape[] = [
     },
   },
   {
-    name: 'failed heads, with a healthy key after every 99 followers',
+    name: 'one healthy event after every 99 blocked events',
     make: async ({ add }, size) => {
       await add(size, 'failed', uniqueKey)
       await add(size, 'due', `CONCAT(CASE WHEN i % 100 = 0 THEN 'healthy' ELSE 'k' END, i)`)
     },
   },
-  { name: 'heads that are due for a retry', claims: 6, make: pairs('due for a retry') },
-  { name: 'heads whose leases have expired', size: 300, claims: 6, make: leasedHeads(0) },
-  { name: 'heads that are delayed suspects', isBlocked: true, make: pairs('delayed suspect') },
-  { name: 'followers that are suspects', isBlocked: true, claims: 4, make: pairs('failed', 'suspect') },
+  { name: 'keys whose first event is due for a retry', claims: 6, make: pairs('due for a retry') },
+  { name: 'keys whose first event has an expired lease', size: 300, claims: 6, make: leasedHeads(0) },
   {
-    name: 'followers that an operator has sent',
+    name: 'keys whose first event is delayed after repeated relay crashes',
+    isBlocked: true,
+    make: pairs('delayed suspect'),
+  },
+  {
+    name: 'blocked events that are suspected of crashing a relay',
+    isBlocked: true,
+    claims: 4,
+    make: pairs('failed', 'suspect'),
+  },
+  {
+    name: 'blocked events that an operator has prioritized',
     isBlocked: true,
     claims: 4,
     make: pairs('failed', 'sent by an operator'),
   },
-  { name: 'retried heads with parked followers', claims: 6, make: pairs('due since a moment', 'parked') },
-  { name: 'heads that a discard has woken', claims: 6, make: pairs('due', 'parked') },
   {
-    name: 'scheduled events that are due at once',
+    name: 'events parked behind an event that was just retried',
+    claims: 6,
+    make: pairs('due since a moment', 'parked'),
+  },
+  { name: 'keys that were just unblocked by a discard', claims: 6, make: pairs('due', 'parked') },
+  {
+    name: 'scheduled events that all become due at the same time',
     claims: 6,
     make: ({ add }, size) => add(size, 'due since a moment'),
   },
   {
-    name: 'keys that an operator has sent',
+    name: 'ordered events that an operator has prioritized',
     claims: 6,
     make: ({ add }, size) => add(size, 'sent by an operator', roundRobinKeys(size / 4)),
   },
   {
-    name: 'keys with large payloads',
+    name: 'ordered events that have large payloads',
     claims: 6,
     make: ({ add }, size) => add(size, 'due', consecutiveKeys(3), { bytes: 40_000 }),
   },
   {
-    name: 'keys behind a half-open circuit',
+    name: 'ordered events waiting behind a half-open circuit breaker',
     ...longTail,
     size: 20_000,
     make: async ({ add, query }, size) => {
@@ -165,7 +198,7 @@ export const shapes: readonly Shape[] = [
     },
   },
   {
-    name: 'unrouted events that get a route',
+    name: 'unrouted events that now match a route',
     size: 5000,
     claims: 4,
     hasLinearClaims: true,

@@ -9,13 +9,13 @@ const WEEK_MS = 7 * 86_400_000
 /** Routine work in an installation that has been running for longer than its retention periods. */
 export const steadyStateRows: readonly GrowthRow[] = [
   {
-    name: 'an inbox past its retention',
+    name: 'pruning expired inbox records',
     size: 2000,
     window: { postgres: 10, mysql: 0 },
     inCi: true,
     play: pruneAgedInbox,
   },
-  { name: 'a week of relay heartbeats', size: 1000, inCi: true, play: recordRun },
+  { name: 'recording a relay run after a week of heartbeats', size: 1000, inCi: true, play: recordRun },
 ]
 
 const analyze = ({ engine, session }: PlanRig, table: string): Promise<unknown> =>

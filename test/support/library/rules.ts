@@ -8,19 +8,19 @@ import type { Call } from './player.js'
 type Rules = Readonly<Record<string, (call: Call) => boolean>>
 
 const rules: Rules = {
-  'either nothing is stored, or exactly what one attempt has kept': (call) =>
+  'a transaction stores either nothing or exactly the successful steps of one attempt': (call) =>
     call.stored.length === 0 || allAttempts(call).some((attempt) => attempt.hasReturned && isStored(attempt, call)),
 
   'nothing is stored twice': ({ stored }) =>
     new Set(stored.map((mark) => mark.replace(/ of attempt \d+/, ''))).size === stored.length,
 
   // On PostgreSQL, the caller's own commit after a caught error reports success and stores nothing.
-  'where the library commits, success means stored': (call) =>
+  'if the library handles the commit, success means that the data was stored': (call) =>
     call.error !== undefined ||
     !libraryCommits(call) ||
     isStored(findLastAttempt(call.isSkippedAsDuplicate ? allAttempts(call) : call.attempts), call),
 
-  'an error means not stored, unless the outcome is open': (call) =>
+  'an error means that nothing was stored, unless the outcome is unknown': (call) =>
     call.error === undefined || call.stored.length === 0 || isOutcomeOpen(call),
 
   'if nothing failed in the last attempt, it commits': (call) => {
@@ -31,7 +31,7 @@ const rules: Rules = {
     return (last !== undefined && last.errors.length > 0) || (call.error === undefined && isStored(last, call))
   },
 
-  'nothing fails without a trouble': ({ trouble, attempts }) =>
+  'nothing fails unless a fault is injected': ({ trouble, attempts }) =>
     attempts.slice(trouble.kind === 'none' ? 0 : 1).every(({ errors }) => errors.length === 0) ||
     trouble.kind === 'deadline',
 
@@ -53,7 +53,7 @@ const rules: Rules = {
 
 /** These rules replace the others after MySQL has rolled back and started autocommitting each statement. */
 const rulesAfterUnseenDeadlock: Rules = {
-  'what came before the deadlock is not stored': ({ attempts: [first], stored }) =>
+  'writes made before the deadlock are not stored': ({ attempts: [first], stored }) =>
     !stored.some((mark) => !mark.startsWith('record') && first?.keptAtDeadlock?.includes(mark)),
 
   'the library does not run the function again': ({ attempts }) => attempts.length === 1,
@@ -66,7 +66,7 @@ const rulesAfterUnseenDeadlock: Rules = {
     error !== undefined ||
     !first?.keptAtDeadlock?.some((mark) => mark.startsWith('event')),
 
-  "/data-api stores no event of a consumer's effect": ({ driver, plan, stored }) =>
+  "/data-api doesn't store the events that a consumer's handler writes": ({ driver, plan, stored }) =>
     driver.name !== '/data-api' || plan.role === 'service' || !stored.some((mark) => mark.startsWith('event')),
 }
 

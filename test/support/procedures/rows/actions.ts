@@ -23,7 +23,7 @@ const retryOrDiscard = 'guide/operate.md#Retry or discard a failed event'
 
 export const actionRows: readonly Row[] = [
   {
-    title: 'a service wrote wrong events, and is rolled back',
+    title: 'a service that wrote the wrong events is rolled back',
     section: 'reference/runbook.md#These events must not go out',
     async cause(shop) {
       // Stop the relay until the pause so that any wrong event that arrives is the procedure's fault.
@@ -54,7 +54,7 @@ export const actionRows: readonly Row[] = [
     cause: failAnInvoice,
   },
   {
-    title: 'a failed event is dropped',
+    title: 'a failed event is discarded',
     section: failedEvents,
     only: /outbox discard/,
     async cause(shop) {
@@ -63,7 +63,7 @@ export const actionRows: readonly Row[] = [
     },
   },
   {
-    title: 'a failed event is dropped, and wanted after all',
+    title: 'a failed event is discarded and later replayed',
     section: failedEvents,
     only: /outbox (discard|replay)/,
     cause: async (shop) => ({
@@ -72,7 +72,7 @@ export const actionRows: readonly Row[] = [
     }),
   },
   {
-    title: 'a failed event is overtaken',
+    title: 'a failed event is released to unblock its ordering key',
     section: failedEvents,
     only: /outbox release/,
     async cause(shop) {
@@ -113,7 +113,7 @@ export const actionRows: readonly Row[] = [
     },
   },
   {
-    title: 'a failed event is sent elsewhere',
+    title: 'a failed event is rerouted to another destination',
     section: failedEvents,
     only: /outbox reroute/,
     async cause(shop) {
@@ -122,7 +122,7 @@ export const actionRows: readonly Row[] = [
     },
   },
   {
-    title: 'a healthy event is suspected after a database outage',
+    title: 'a healthy event is suspected of crashing relays after a database outage',
     section: 'reference/runbook.md#Suspected events',
     async cause(shop) {
       const { query, dialect } = shop.database
@@ -155,7 +155,7 @@ export const actionRows: readonly Row[] = [
     },
   },
   {
-    title: 'more events have failed than one command takes',
+    title: "the number of failed events exceeds a command's default limit",
     section: 'reference/cli.md#Change more than 1,000 events',
     async cause(shop) {
       const { values } = await failAnInvoice(shop)
@@ -168,7 +168,7 @@ export const actionRows: readonly Row[] = [
     },
   },
   {
-    title: 'one of two types without a route is discarded',
+    title: 'one of two unrouted event types is discarded',
     section: 'reference/runbook.md#Unrouted age',
     async cause(shop) {
       await shop.writeBacklog({ type: 'DebugNoted' })

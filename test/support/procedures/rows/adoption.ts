@@ -55,7 +55,7 @@ const optionsAfterUndo = (options: string, { text }: Reader) =>
   !options.includes(MARK) && /(omit|without) `--pending`/.test(text) ? '' : options
 
 const renamedTable = (kind: string, options: string): Row => ({
-  title: `a table ${kind} is renamed`,
+  title: `a table adopted ${kind} is renamed`,
   section: 'reference/adoption.md#The table was dropped or renamed',
   async cause(shop) {
     const table = await adoptTable(shop, options)
@@ -86,11 +86,11 @@ async function renameAColumn(shop: Shop) {
 }
 
 export const adoptionRows: readonly Row[] = [
-  renamedTable('with a mark', `${PENDING} ${MARK}`),
-  renamedTable('whose rows stay pending', PENDING),
+  renamedTable('with --pending and --mark', `${PENDING} ${MARK}`),
+  renamedTable('with --pending but without --mark', PENDING),
   renamedTable('without a backfill', ''),
   {
-    title: 'a table with a mark loses its triggers',
+    title: 'a table adopted with --mark loses its triggers',
     section: missingTrigger,
     async cause(shop) {
       const table = await adoptTable(shop, `${PENDING} ${MARK}`)
@@ -99,7 +99,7 @@ export const adoptionRows: readonly Row[] = [
     },
   },
   {
-    title: 'a table without a mark loses its triggers',
+    title: 'a table adopted without --mark loses its triggers',
     section: missingTrigger,
     async cause(shop) {
       const table = await adoptTable(shop, PENDING)
@@ -120,7 +120,7 @@ export const adoptionRows: readonly Row[] = [
     },
   },
   {
-    title: 'the rows that a renamed column refused are sent one by one',
+    title: 'rows that were refused after a column rename are sent individually',
     section: changedColumns,
     async cause(shop) {
       const table = await renameAColumn(shop)
@@ -144,7 +144,7 @@ export const adoptionRows: readonly Row[] = [
     },
   },
   {
-    title: 'the rows that a renamed column refused are sent the quicker way, and the triggers get lost later',
+    title: 'rows that were refused after a column rename are backfilled and the table later loses its triggers',
     section: changedColumns,
     only: /outbox (adopt|refused discard)/,
     async cause(shop) {
@@ -170,7 +170,7 @@ export const adoptionRows: readonly Row[] = [
     },
   },
   {
-    title: 'sent rows are loaded into the table again',
+    title: 'rows that were already sent are reloaded into an adopted table',
     section: 'reference/adoption.md#Rows are loaded into the table again',
     async cause(shop) {
       const table = await adoptTable(shop, PENDING)

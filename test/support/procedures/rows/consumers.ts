@@ -38,7 +38,7 @@ const addSecondName = (shop: Shop, text: string) =>
 
 export const consumerRows: readonly Row[] = [
   {
-    title: "a consumer's rule missed an event",
+    title: 'a consumer missed events while its EventBridge rule was disabled',
     section: [`${page}#An event never arrived`, `${page}#Find all events that a consumer missed`],
     async cause(shop) {
       await shop.targets.disableRule('stock', 'bus')
@@ -67,7 +67,7 @@ export const consumerRows: readonly Row[] = [
     },
   },
   {
-    title: "a consumer's messages have expired, and a newer subscriber must not get them",
+    title: "expired messages are replayed to only one of a bus's subscribers",
     section: `${page}#Replay to one consumer`,
     async cause(shop) {
       const stock = shop.consumer('stock')
@@ -111,7 +111,7 @@ export const consumerRows: readonly Row[] = [
     },
   },
   {
-    title: 'a new FIFO consumer needs the earlier events',
+    title: 'past events are replayed to a new FIFO consumer',
     section: `${page}#Keep the order on a FIFO queue`,
     async cause(shop) {
       await shop.writeBacklog({ type: 'OrderPlaced', destination: 'ordered' })
@@ -150,7 +150,7 @@ export const consumerRows: readonly Row[] = [
     },
   },
   {
-    title: 'the messages of a raw consumer without an inbox have expired',
+    title: 'expired messages are replayed to a raw-format consumer that has no inbox',
     section: `${page}#Replay to one consumer`,
     async cause(shop) {
       const shipping = shop.consumer('shipping')
@@ -174,7 +174,7 @@ export const consumerRows: readonly Row[] = [
     },
   },
   {
-    title: 'the database of a raw consumer without an inbox is restored',
+    title: 'a raw-format consumer that has no inbox is restored from a backup',
     section: `${page}#Restore a FIFO consumer`,
     async cause(shop) {
       const shipping = shop.consumer('shipping')
@@ -195,7 +195,7 @@ export const consumerRows: readonly Row[] = [
     },
   },
   {
-    title: 'a consumer is renamed, and its events are replayed later',
+    title: 'a consumer is renamed and its events are later replayed',
     section: `${page}#Rename a consumer`,
     cause(shop) {
       const stock = shop.consumer('stock')

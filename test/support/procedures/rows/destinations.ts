@@ -8,7 +8,7 @@ export const destinationRows: readonly Row[] = [
     cause: () => ({}),
   },
   {
-    title: 'one of two routes moves away from a destination that recovers meanwhile',
+    title: 'a failing destination recovers while one of its two routes is being moved',
     section: 'reference/cli.md#Reroute',
     async cause(shop) {
       shop.targets.answers['billing'] = () => 503
@@ -33,7 +33,7 @@ export const destinationRows: readonly Row[] = [
     },
   },
   {
-    title: 'a route moves while a transaction that still sees the old one is open',
+    title: 'a route changes while an open transaction still sees the old route',
     section: 'reference/cli.md#Reroute',
     cause(shop) {
       let sent = new Set<number>()
@@ -122,7 +122,7 @@ export const destinationRows: readonly Row[] = [
     },
   },
   {
-    title: 'an archive is added',
+    title: 'an archive destination is added',
     section: 'guide/personal-data.md#Keep an archive before cleanup',
     cause(shop) {
       let isOwed = (_n: number, _destination?: string) => false
@@ -144,7 +144,7 @@ export const destinationRows: readonly Row[] = [
     },
   },
   {
-    title: 'the outbox is removed while a consumer lags',
+    title: 'the outbox is removed while a consumer still has a backlog',
     section: ['1. Stop writing and wait for the backlog', '2. Stop the relay', '3. Drop the schema and its roles'].map(
       (heading) => `guide/remove.md#${heading}`,
     ),

@@ -69,12 +69,12 @@ async function makeDue({ database: { query, dialect } }: Shop, type: string): Pr
 
 export const wrongReplayRows: readonly Row[] = [
   {
-    title: 'a wrong replay is stopped, and a scheduled event of another type became due',
+    title: 'an accidental replay is stopped after a scheduled event of another type becomes due',
     section,
     cause: (shop) => replayByMistake(shop, () => makeDue(shop, 'InvoiceRequested').then(() => 0)),
   },
   {
-    title: 'a wrong replay is stopped, and its period has a scheduled event and one from an open transaction',
+    title: 'an accidental replay is stopped after a scheduled event becomes due and an open transaction commits',
     section,
     async cause(shop) {
       const commit = await shop.database.beginWithSnapshot()
