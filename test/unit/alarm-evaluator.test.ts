@@ -45,13 +45,13 @@ describe('the alarm evaluator', () => {
     [2, '- - - - 0', ['OK', 'OK', 'ALARM', 'OK']],
     [2, '- - - X -', ['ALARM', 'INSUFFICIENT_DATA', 'ALARM', 'OK']],
   ])(
-    'matches the CloudWatch user guide when %i of 3 datapoints must breach: %s',
+    'matches the CloudWatch user guide if %i of 3 datapoints must breach in "%s" (X is breaching, - is missing)',
     (datapointsToAlarm, diagram, expected) => {
       expect(evaluateTreatments(datapointsToAlarm, diagram, 'INSUFFICIENT_DATA')).toEqual(expected)
     },
   )
 
-  it.each(['- - - - X', '- - - X -'])('does not fire too early on %s when 3 datapoints are needed', (diagram) => {
+  it.each(['- - - - X', '- - - X -'])('stays OK after one recent breach if 3 are required (%s)', (diagram) => {
     expect(evaluate(buildAlarm(3, 'missing'), parseDatapoints(diagram), 'OK')).toBe('OK')
   })
 
@@ -60,7 +60,7 @@ describe('the alarm evaluator', () => {
   })
 })
 
-describe('the threshold', () => {
+describe("an alarm's threshold", () => {
   it.each([
     ['GreaterThanThreshold', 'OK', 'ALARM', 'OK'],
     ['GreaterThanOrEqualToThreshold', 'ALARM', 'ALARM', 'OK'],

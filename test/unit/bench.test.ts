@@ -15,12 +15,16 @@ test('a percentile uses the nearest-rank method', () => {
 })
 
 test.each([
-  [{ target: { atLeast: 2 } }, false],
-  [{ target: { atLeast: 3 } }, true],
-  [{ target: { atMost: 2 } }, false],
-  [{ target: { atMost: 2 }, baseline: undefined }, true],
-  [{ target: { atMost: 2 }, value: Number.NaN }, true],
-])('the results table marks %j as MISSED: %s', (change, isMissed) => {
+  ['accepts a ratio at its minimum', { target: { atLeast: 2 } }, false],
+  ['marks a ratio below its minimum as MISSED', { target: { atLeast: 3 } }, true],
+  ['accepts a ratio at its maximum', { target: { atMost: 2 } }, false],
+  [
+    'marks a value above its maximum as MISSED if there is no baseline',
+    { target: { atMost: 2 }, baseline: undefined },
+    true,
+  ],
+  ['marks NaN as MISSED', { target: { atMost: 2 }, value: Number.NaN }, true],
+])('the benchmark table %s', (_, change, isMissed) => {
   expect(formatResultsTable([{ ...result, ...change }]).includes('MISSED')).toBe(isMissed)
 })
 

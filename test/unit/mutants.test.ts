@@ -3,7 +3,7 @@ import { mutated, resolveTestProject, withTwin, type Killer } from '../rigs/muta
 import { isAssertion, readReport } from '../rigs/mutants/test-run.js'
 
 describe('a mutant', () => {
-  it('has a MySQL twin that applies only its own change and runs the same killers on MySQL', () => {
+  it('has a MySQL variant that applies only its own change and runs the same tests on MySQL', () => {
     const killer = { file: 'test/db/queue/order.test.ts', test: 't' }
     const mysql = { file: 'src/store/mysql/functions/take.sql', find: 'a', replace: 'b' }
     const change = {
@@ -30,7 +30,7 @@ describe('a mutant', () => {
   })
 })
 
-describe('a run of the killers', () => {
+describe('a mutation test run', () => {
   const suite = (...assertionResults: readonly object[]) =>
     JSON.stringify({
       testResults: [
@@ -57,10 +57,10 @@ describe('a run of the killers', () => {
   })
 
   it.each([
-    ['of which no test could run', suite(), 'test/unit/a.test.ts: no such column'],
-    ['that chose no test', suite(test('skipped')), 'test/unit/a.test.ts: no such column'],
+    ['in which no test could start', suite(), 'test/unit/a.test.ts: no such column'],
+    ['that skipped every test', suite(test('skipped')), 'test/unit/a.test.ts: no such column'],
     ['that found no file', JSON.stringify({ testResults: [] }), 'no test ran: said'],
-    ['that left no report', null, 'the tests did not end: said'],
+    ['that wrote no report', null, 'the tests did not end: said'],
   ])('%s is reported as a setup error', (_, report, setupError) => {
     expect(readReport(report, '/copy', 'said')).toEqual({ passed: [], failed: [], setupError })
   })

@@ -43,7 +43,7 @@ export function publisherContract(
   const it = (title: string, test: () => Promise<void>): void => {
     const difference = differences[title]
     const register = difference === undefined ? vitestIt : vitestIt.fails
-    register(difference === undefined ? title : `${title}: not on this emulator, ${difference}`, test)
+    register(difference === undefined ? title : `${title}: expected to fail on this emulator, ${difference}`, test)
   }
 
   let subjectCount = 0
@@ -65,7 +65,7 @@ export function publisherContract(
   }
 
   describe(`the publisher for ${name}`, () => {
-    it("delivers a full batch in one request, and returns the broker's id for each entry", async () => {
+    it("delivers a full batch in one request and returns the broker's ID for each entry", async () => {
       const subject = await createSubject()
       const publisher = subject.publisher()
       const events = buildNumberedEvents(publisher.limits.maxEntries)
@@ -109,7 +109,7 @@ export function publisherContract(
       expect(getSortedArrivalIds(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('carries a payload verbatim in both formats, and escapes forbidden characters', async () => {
+    it('changes only forbidden characters in a raw or CloudEvents payload', async () => {
       const subject = await createSubject()
       const payload =
         '{ "z":1, "a":9007199254740993,\t"a":1.10, "escaped":"\\u0041", "pair":"😀", "forbidden":"\uFFFE\uFFFF" }'
@@ -127,7 +127,7 @@ export function publisherContract(
       }
     })
 
-    it('sends the same event id on every retry, in both formats', async () => {
+    it('keeps the event ID on a retry in the raw and CloudEvents formats', async () => {
       const subject = await createSubject()
       for (const format of ['raw', 'cloudevents'] as const) {
         const publisher = subject.publisher(format)
@@ -138,7 +138,7 @@ export function publisherContract(
       }
     })
 
-    it('charges no event while the destination is unreachable, and delivers once it is back', async () => {
+    it('reports a temporary failure while the destination is unreachable and delivers after it recovers', async () => {
       const { subject, events, send } = await setUpConnectedPublisher(2)
 
       await subject.whileUnreachable(async () => {
@@ -150,7 +150,7 @@ export function publisherContract(
       expect(getSortedArrivalIds(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('reports an unknown outcome when the response is lost', async () => {
+    it('reports a temporary failure if the message arrives but the response is lost', async () => {
       // A broker that confirms messages one by one could confirm the first of two before the connection breaks.
       const { subject, events, send } = await setUpConnectedPublisher(1)
 
@@ -161,7 +161,7 @@ export function publisherContract(
       expect(getSortedArrivalIds(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('refuses to prepare a message that exceeds the request limit', async () => {
+    it('rejects a message that exceeds the size limit before sending it', async () => {
       const publisher = (await createSubject()).publisher()
       const payload = JSON.stringify('x'.repeat(publisher.limits.maxBytes))
       expect(publisher.prepare(outboundEvent({ payload }))).toMatchObject({ ok: false, code: 'TooLarge' })

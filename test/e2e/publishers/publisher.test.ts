@@ -98,11 +98,12 @@ awsPublisherContract(
   },
   {
     MiniStack: {
-      'carries a payload verbatim in both formats, and escapes forbidden characters': 'which encodes the detail anew',
+      'changes only forbidden characters in a raw or CloudEvents payload': 'which re-encodes the detail',
     },
     LocalStack: {
-      'carries a payload verbatim in both formats, and escapes forbidden characters': 'which encodes the detail anew',
-      'packs messages of any size into requests within the size limit': 'which takes 256 KiB where AWS takes 1 MB',
+      'changes only forbidden characters in a raw or CloudEvents payload': 'which re-encodes the detail',
+      'packs messages of any size into requests within the size limit':
+        'which limits requests to 256 KiB instead of 1 MB',
     },
   },
 )

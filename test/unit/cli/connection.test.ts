@@ -12,30 +12,40 @@ const withPassword = 'postgres://app:hunter2@127.0.0.1/orders'
 
 describe("a command's connection", () => {
   it.each<[string, Partial<ConnectionOptions>, Record<string, string>, object]>([
-    ['the flag before the variable', { databaseUrl: url }, { OUTBOX_DATABASE_URL: withPassword }, { url }],
     [
-      "the URL before a cluster's variables and secret",
+      '--database-url instead of OUTBOX_DATABASE_URL',
+      { databaseUrl: url },
+      { OUTBOX_DATABASE_URL: withPassword },
+      { url },
+    ],
+    [
+      'OUTBOX_DATABASE_URL instead of the cluster and secret variables',
       {},
       { ...dataApi, OUTBOX_DATABASE_URL: url },
       { url, secretArn: undefined },
     ],
     [
-      '--cluster-arn before the variable',
+      '--cluster-arn instead of OUTBOX_DATABASE_URL',
       { clusterArn },
       { ...dataApi, OUTBOX_DATABASE_URL: url },
       { kind: 'data-api' },
     ],
-    ['the cluster if the variable is empty', {}, { ...dataApi, OUTBOX_DATABASE_URL: '' }, { kind: 'data-api' }],
-    ['--secret-arn before a password', { databaseUrl: withPassword, secretArn }, {}, { secretArn }],
-    ['an exported secret', { databaseUrl: url }, { OUTBOX_SECRET_ARN: secretArn }, { secretArn }],
+    ['the cluster if OUTBOX_DATABASE_URL is empty', {}, { ...dataApi, OUTBOX_DATABASE_URL: '' }, { kind: 'data-api' }],
+    ['--secret-arn even if the URL has a password', { databaseUrl: withPassword, secretArn }, {}, { secretArn }],
     [
-      'a password before an exported secret',
+      'OUTBOX_SECRET_ARN if the URL has no password',
+      { databaseUrl: url },
+      { OUTBOX_SECRET_ARN: secretArn },
+      { secretArn },
+    ],
+    [
+      "the URL's password instead of OUTBOX_SECRET_ARN",
       { databaseUrl: withPassword },
       { OUTBOX_SECRET_ARN: secretArn },
       { secretArn: undefined },
     ],
     [
-      'IAM before an exported secret',
+      'IAM authentication instead of OUTBOX_SECRET_ARN',
       { databaseUrl: `${url}?auth=iam` },
       { OUTBOX_SECRET_ARN: secretArn },
       { secretArn: undefined },

@@ -5,9 +5,9 @@ import { defineEvent } from '../../../src/client/writer/define-event.js'
 import { serializeEventPayload } from '../../../src/client/writer/validate-event.js'
 
 it.each([
-  ['a part of a buffer', Buffer.from([9, 0, 0xff, 0x80, 9]).subarray(1, 4), 'AP+A'],
-  ['bytes of another realm', runInNewContext('new Uint8Array([0, 255, 128])') as unknown, 'AP+A'],
-  ['no bytes', new Uint8Array(), ''],
+  ['a slice of a Buffer', Buffer.from([9, 0, 0xff, 0x80, 9]).subarray(1, 4), 'AP+A'],
+  ['a Uint8Array from another VM context', runInNewContext('new Uint8Array([0, 255, 128])') as unknown, 'AP+A'],
+  ['an empty Uint8Array', new Uint8Array(), ''],
 ])('%s becomes a binary payload', (_, payload, base64) => {
   expect(JSON.parse(serializeEventPayload(payload))).toEqual({ base64 })
 })

@@ -92,14 +92,14 @@ it('a payload is validated in its serialized form, where a date is a string', ()
 })
 
 it.each([
-  ['a promise', z.string().refine(() => Promise.resolve(true))],
+  ['is asynchronous', z.string().refine(() => Promise.resolve(true))],
   [
-    'a bug',
+    'throws',
     z.string().refine(() => {
       throw new Error('a bug')
     }),
   ],
-])('a schema whose validation has %s is rejected, without an unhandled rejection', (_what, sku) => {
+])('a schema whose refinement %s causes a configuration error', (_what, sku) => {
   const error = captureError(() => defineEvent('OrderCreated', { schema: z.object({ sku }) })({ sku: 'x' }))
 
   expect(error).toMatchObject({ code: 'Configuration', setting: 'schema' })

@@ -25,13 +25,13 @@ describe('eventHandler', () => {
     eventHandler(inbox, { OrderPlaced: effect, 'Invoice*': effect })(input as ReceivedEvent)
 
   test.each<[string, unknown]>([
-    ["a rule's envelope", { id: 'x', 'detail-type': 'OrderPlaced', detail: event }],
+    ['an EventBridge envelope', { id: 'x', 'detail-type': 'OrderPlaced', detail: event }],
     ['a batch from SQS', { Records: [{ messageId: 'm', body }] }],
     ['a batch from SNS', { Records: [{ Sns: { Message: body } }] }],
-    ['the array of a pipe', [event]],
-    ['a request', { headers: {}, body }],
-    ['a payload with an id and a type of its own', { id: 'order-42', type: 'express' }],
-    ["an event's text", body],
+    ['an array from EventBridge Pipes', [event]],
+    ['an HTTP request', { headers: {}, body }],
+    ['a bare payload with id and type fields', { id: 'order-42', type: 'express' }],
+    ['an unparsed JSON string', body],
     ['an event that was not awaited', Promise.resolve(event)],
   ])('rejects %s with an error that suggests ConsumerQueue', async (_, input) => {
     await expect(handle(input)).rejects.toThrow(/^the input is not an event.*ConsumerQueue/)
@@ -67,7 +67,7 @@ describe('a handler whose name is a pattern', () => {
     ['order.*', 'orders', 0],
     ['order.v?', 'order.v10', 0],
     ['**', CANARY_EVENT_TYPE, 0],
-  ])('%j with a message of type %j causes %i failures', async (name, type, failures) => {
+  ])('is never called (name: %j, event type: %j, reported errors: %i)', async (name, type, failures) => {
     for (const handlers of [{ [name]: effect }, [defineEvent(name, { schema: z.unknown() }).handler(effect)]]) {
       const errors: string[] = []
       const handler = sqsHandler(inbox, handlers, (error) => errors.push(String(error)))

@@ -50,7 +50,10 @@ describe.each([
   })
 })
 
-it.each([Buffer.from([0, 0xff, 0x80]), bytes('42')])('a binary payload is read as its bytes: %j', (value) => {
+it.each([
+  ['invalid UTF-8', Buffer.from([0, 0xff, 0x80])],
+  ['valid JSON', bytes('42')],
+])('a binary payload that is %s is read as bytes', (_, value) => {
   const contentType = 'application/avro'
   const labels = { eventId: id, eventType: type }
   const events = [
@@ -87,8 +90,9 @@ it.each(
     "another producer's tombstone": () => fromKafka({ value: null, headers: { id, eventType: type } }),
     'text that is not JSON': () => fromKafka({ value: 'private' }),
     "another producer's message": () => fromAmqp({ content: bytes('{"private":1}'), properties: {} }),
-    'the null of a cancelled consumer': () => fromAmqp(null as never),
-    'a malformed type': () => fromVerifiedWebhook('"private"', { 'webhook-id': id, 'outbox-event-type': '%' }),
+    'the null message that a canceled AMQP consumer receives': () => fromAmqp(null as never),
+    'a webhook with a malformed event type header': () =>
+      fromVerifiedWebhook('"private"', { 'webhook-id': id, 'outbox-event-type': '%' }),
   }),
 )('%s is rejected without being quoted', (_, read) => {
   expect(read).toThrow(InvalidEventError)

@@ -41,9 +41,9 @@ describe("sqsHandler's input", () => {
   )
 
   test.each([
-    [false, undefined],
-    [true, { getRemainingTimeInMillis: () => 60_000 }],
-  ])('without a receive count sets a lock timeout (%s) if the context is %o', async (isLimited, context) => {
+    ['with no lock timeout if there is no Lambda context', false, undefined],
+    ['with a lock timeout if there is a Lambda context', true, { getRemainingTimeInMillis: () => 60_000 }],
+  ])('without a receive count is handled %s', async (_, isLimited, context) => {
     query.mockClear()
 
     await deliver([message('a', { attributes: {} })], context)
@@ -51,23 +51,23 @@ describe("sqsHandler's input", () => {
     expect(query.mock.calls.some(([sql]) => sql.includes('lock_timeout'))).toBe(isLimited)
   })
 
-  test.each<[unknown, string]>([
-    [undefined, 'expected an array or an object with a Records array'],
-    [{ 'detail-type': 'A', detail: {} }, 'expected an array or an object with a Records array'],
-    [{ Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'record 0 is from aws:sns'],
-    [[message('a', { eventSource: 'aws:mq' })], 'record 0 is from aws:mq'],
-    [[{ 'detail-type': 'A', detail: {} }], 'record 0 has no messageId'],
-    [{ Records: [message('a'), null] }, 'record 1 has no messageId'],
-  ])('fails the invocation if it is %j', async (batch, problem) => {
+  test.each<[string, unknown, string]>([
+    ['undefined', undefined, 'expected an array or an object with a Records array'],
+    ['an EventBridge event', { 'detail-type': 'A', detail: {} }, 'expected an array or an object with a Records array'],
+    ['an SNS batch', { Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'record 0 is from aws:sns'],
+    ['an Amazon MQ batch', [message('a', { eventSource: 'aws:mq' })], 'record 0 is from aws:mq'],
+    ['an array of EventBridge events', [{ 'detail-type': 'A', detail: {} }], 'record 0 has no messageId'],
+    ['a batch with a null record', { Records: [message('a'), null] }, 'record 1 has no messageId'],
+  ])('fails the invocation if it is %s', async (_, batch, problem) => {
     await expect(deliver(batch)).rejects.toThrow(`the input is not a batch from SQS: ${problem}.`)
   })
 
   test.each([
-    { body: undefined },
-    { body: null },
-    { body: 7 },
-    { body: '', attributes: null, messageAttributes: { eventId: null } },
-  ])('fails only the invalid message in a batch: %j', async (invalidFields) => {
+    ['no body', { body: undefined }],
+    ['a null body', { body: null }],
+    ['a numeric body', { body: 7 }],
+    ['an empty body and null attributes', { body: '', attributes: null, messageAttributes: { eventId: null } }],
+  ])('fails only the message that has %s', async (_, invalidFields) => {
     expect(await deliver({ Records: [message('a', invalidFields), message('b')] })).toMatchObject({
       handled: ['b'],
       failed: ['a'],
@@ -125,23 +125,23 @@ describe("a consumer's log", () => {
   const circular = new Error('secret')
   circular.cause = circular
   test.for([
-    ["the error of a service's trigger", triggerError, 'SqlError Sql P0001 ('],
+    ["an error from a service's trigger", triggerError, 'SqlError Sql P0001 ('],
     [
       'an error that the handler has wrapped',
       new Error('secret', { cause: new Error('secret', { cause: triggerError }) }),
       'P0001 (',
     ],
     [
-      'the cause of an error of ours',
+      "an OutboxError's cause",
       new OutboxError('Configuration', 'no table', { cause: triggerError }),
       'no table, caused by SqlError Sql P0001',
     ],
     [
-      'an error whose message is no text',
+      'an error whose message is not a string',
       Object.assign(new Error('no'), { code: 'E1', message: { secret: 1 } }),
       'Error E1 (',
     ],
-    ['a circle of causes', circular, 'Error, caused by Error'],
+    ['an error with a circular cause', circular, 'Error, caused by Error'],
   ] as const)('includes the error codes but not the message of %s', async ([, error, expected]) => {
     await sqsHandler(inbox, { A: () => Promise.reject(error) })([buildTypedMessage('a', 'A')])
 

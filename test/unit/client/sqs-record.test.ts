@@ -37,12 +37,12 @@ const busEnvelope = JSON.parse(readExample('eventbridge cloudevents')) as object
 
 describe('reading an SQS record', () => {
   it.each([
-    ['by itself', () => parseRecord(readExample('cloudevents'), true)],
-    ['without the attributes, which some tools lose', () => parseRecord(readExample('cloudevents'))],
-    ["in SNS's envelope", () => parseRecord(readExample('sns envelope'))],
-    ["in EventBridge's envelope", () => parseRecord(readExample('eventbridge cloudevents'))],
+    ['without an envelope', () => parseRecord(readExample('cloudevents'), true)],
+    ['without message attributes', () => parseRecord(readExample('cloudevents'))],
+    ['in an SNS envelope', () => parseRecord(readExample('sns envelope'))],
+    ['in an EventBridge envelope', () => parseRecord(readExample('eventbridge cloudevents'))],
     [
-      "in EventBridge's envelope, with a subscriber's metadata",
+      'in an EventBridge envelope with subscriber metadata',
       () =>
         parseJsonRecord({
           Data: busEnvelope,
@@ -51,25 +51,25 @@ describe('reading an SQS record', () => {
         }),
     ],
     [
-      "in EventBridge's envelope in SNS's",
+      'in an EventBridge envelope nested in an SNS envelope',
       () => parseJsonRecord({ ...envelope, Message: JSON.stringify(busEnvelope), MessageAttributes: undefined }),
     ],
-  ])('finds the event: %s', (_how, event) => {
+  ])('finds a CloudEvent %s', (_how, event) => {
     expect(event()).toMatchObject(cloudEvent)
   })
 
   it.each([
-    ['by itself', () => parseRecord(readExample('raw'), true), { traceparent }],
-    ["in SNS's envelope", () => parseJsonRecord({ ...envelope, Message: readExample('raw') }), { traceparent }],
-    ["in EventBridge's envelope", () => parseRecord(readExample('eventbridge raw')), {}],
-  ])('finds the event in the raw format: %s', (_how, event, context) => {
+    ['without an envelope', () => parseRecord(readExample('raw'), true), { traceparent }],
+    ['in an SNS envelope', () => parseJsonRecord({ ...envelope, Message: readExample('raw') }), { traceparent }],
+    ['in an EventBridge envelope', () => parseRecord(readExample('eventbridge raw')), {}],
+  ])('finds a raw event %s', (_how, event, context) => {
     expect(event()).toEqual({ id, type: 'OrderCreated', data: { orderId: 42 }, ...context })
   })
 
   it.each([
-    ['a CloudEvent of somebody else', { ...cloudEvent, id: 'theirs' }],
-    ["an envelope of SNS's", envelope],
-    ["an envelope of EventBridge's", busEnvelope],
+    ["another producer's CloudEvent", { ...cloudEvent, id: 'theirs' }],
+    ['an SNS envelope', envelope],
+    ['an EventBridge envelope', busEnvelope],
   ])('finds the event if its raw payload looks like %s', (_what, data) => {
     expect(parseRecord(JSON.stringify(data), true)).toEqual({ id, type: 'OrderCreated', data, traceparent })
   })
@@ -122,18 +122,18 @@ describe('an SQS record that is not an event', () => {
   const unknownFormatReason =
     'no valid eventId and eventType attributes, and its body is neither a CloudEvent nor an SNS or EventBridge envelope'
   it.each([
-    ['a text', 'secret', 'a body that is not valid JSON'],
+    ['plain text', 'secret', 'a body that is not valid JSON'],
     ['a JSON string', '"secret"', unknownFormatReason],
     ['null', 'null', unknownFormatReason],
     ['an S3 notification', '{"Records":[{"s3":{"object":{"key":"secret"}}}]}', unknownFormatReason],
     ['an object with an id', '{"id":"secret","type":"OrderCreated"}', unknownFormatReason],
     [
-      'a notification of another topic',
+      'a plain-text SNS notification',
       JSON.stringify({ ...envelope, Message: 'secret' }),
       'a body that is not valid JSON',
     ],
     [
-      'an event of AWS',
+      'an S3 event from EventBridge',
       JSON.stringify(s3),
       'an EventBridge envelope for "Object Created" from aws.s3, but no outbox event ID',
     ],

@@ -70,11 +70,11 @@ it.each(['traceparent', 'TraceParent', 'trace-parent'])(
 )
 
 it.each([
-  ['zeros', INVALID_SPAN_CONTEXT],
-  ['a short id', { ...active, traceId: 'abc' }],
+  ['all-zero IDs', INVALID_SPAN_CONTEXT],
+  ['a truncated trace ID', { ...active, traceId: 'abc' }],
   ['a character that cannot be stored', { ...active, spanId: '\0'.repeat(16) }],
-  ['no ids', {}],
-  ['a state that throws', { ...active, traceState: { serialize: () => JSON.parse('{') as string } }],
+  ['no IDs', {}],
+  ['a trace state that fails to serialize', { ...active, traceState: { serialize: () => JSON.parse('{') as string } }],
 ])('the writer ignores a trace context that has %s', async (_, span) => {
   registerSdk()
 

@@ -29,7 +29,7 @@ test.each([
   ],
   ["zod's record", z.record(z.string(), user), { alice: row }, 'payload.*.passwordHash'],
   ["valibot's record", v.record(v.string(), v.object({ id: v.string() })), { alice: row }, 'payload.*.passwordHash'],
-  ['a key that is data', z.object({}), { 'alice@example.com': 1 }, 'payload.*'],
+  ['an email address as a key', z.object({}), { 'alice@example.com': 1 }, 'payload.*'],
 ])('with %s, a definition warns once about undeclared fields without removing them', (_, schema, payload, paths) => {
   const [registered, copy] = [define(schema), structuredClone(payload)]
 
@@ -42,13 +42,13 @@ test.each([
 
 test.each([
   ['a field that a transformation renames', renamed, { id: 'u1' }],
-  ['a field that JSON leaves out', user, { id: 'u1', more: undefined }],
+  ['an undefined field', user, { id: 'u1', more: undefined }],
   ['a schema that allows any field', user.loose(), row],
   ['a field of any shape', z.object({ row: z.unknown() }), { row }],
-  ['arktype, which keeps every field', type({ id: 'string' }), row],
-  ['bytes', z.instanceof(Uint8Array), new Uint8Array(2)],
-  ['a validator that cannot be watched', z.preprocess((value) => structuredClone(value), renamed), { id: 'u1' }],
-])('%s causes no warning', (_, schema, payload) => {
+  ['an ArkType schema that keeps every field', type({ id: 'string' }), row],
+  ['a binary payload', z.instanceof(Uint8Array), new Uint8Array(2)],
+  ['a validator that clones its input', z.preprocess((value) => structuredClone(value), renamed), { id: 'u1' }],
+])('%s causes no warning about undeclared fields', (_, schema, payload) => {
   define(schema)(payload)
 
   expect(warnings).toEqual([])

@@ -35,16 +35,16 @@ describe('a payload', () => {
   })
 
   test.each<[string, unknown, RegExp]>([
-    ['a text encoded twice', '"{\\"orderId\\":42}"', /bare JSON string, so it was probably encoded twice/],
-    ['the same behind white space', '\n "x"', /bare JSON string/],
-    ['a text that is no JSON', 's3cret', /is a string but is not valid JSON/],
-    ['an empty text', '', /is a string but is not valid JSON/],
-    ['half of a surrogate pair', '{"a":"\ud800"}', /unpaired Unicode surrogate/],
+    ['double-encoded JSON', '"{\\"orderId\\":42}"', /bare JSON string, so it was probably encoded twice/],
+    ['a bare JSON string with leading whitespace', '\n "x"', /bare JSON string/],
+    ['a string that is not JSON', 's3cret', /is a string but is not valid JSON/],
+    ['an empty string', '', /is a string but is not valid JSON/],
+    ['JSON with an unpaired surrogate', '{"a":"\ud800"}', /unpaired Unicode surrogate/],
     ['a date', new Date(), /is a Date, which serializes to a bare JSON string/],
     ['undefined', undefined, /not undefined/],
     ['a function', () => 1, /not a value of type function/],
     ['NaN', NaN, /must be a finite number/],
-  ])('%s is rejected', (_what, payload, message) => {
+  ])('is rejected if it is %s', (_what, payload, message) => {
     const error = captureRejection({ payload })
 
     expect(error).toMatchObject({ code: 'InvalidEvent', field: 'payload' })
@@ -114,17 +114,21 @@ describe('a payload', () => {
 describe('an argument that is not a list of events', () => {
   test.each<[string, unknown, string]>([
     [
-      'an event alone',
+      'a single event outside an array',
       { eventType: 'OrderCreated', payload: {} },
       'events must be an array, not a value of type object',
     ],
-    ['nothing', undefined, 'events must be an array, not undefined'],
+    ['undefined', undefined, 'events must be an array, not undefined'],
     [
-      'a misspelt field',
+      'an event with a misspelled field',
       [{ eventType: 'OrderCreated', payload: {}, ordering_key: 'order-1' }],
       'events[0] has an unknown field ordering_key; allowed: eventType, payload, eventVersion, aggregateType, aggregateId, orderingKey, destination, headers, idempotencyKey, availableAt',
     ],
-    ['a list with a hole', [{ eventType: 'OrderCreated', payload: {} }, null], 'events[1] must be an object, not null'],
+    [
+      'an array that contains null',
+      [{ eventType: 'OrderCreated', payload: {} }, null],
+      'events[1] must be an object, not null',
+    ],
   ])('is rejected with a clear error: %s', async (_what, events, message) => {
     const outbox = createOutbox()
     const written = outbox.write({} as DataApiTransaction, events as NewEvent[])
@@ -133,33 +137,33 @@ describe('an argument that is not a list of events', () => {
   })
 })
 
-describe('a field', () => {
-  test.each<[string, object]>([
-    ['eventType', { eventType: '' }],
-    ['eventType', { eventType: 'x'.repeat(256) }],
-    ['eventType', { eventType: 'ä'.repeat(128) }],
-    ['eventType', { eventType: 'a\0b' }],
-    ['eventType', { eventType: undefined }],
-    ['eventType', { eventType: 7 }],
-    ['orderingKey', { orderingKey: '' }],
-    ['orderingKey', { orderingKey: 'x'.repeat(256) }],
-    ['orderingKey', { orderingKey: '\udc00' }],
-    ['destination', { destination: '' }],
-    ['idempotencyKey', { idempotencyKey: '' }],
-    ['aggregateType', { aggregateType: 'x'.repeat(256) }],
-    ['aggregateId', { aggregateId: 42 }],
-    ['eventVersion', { eventVersion: 1.5 }],
-    ['eventVersion', { eventVersion: 2 ** 31 }],
-    ['headers', { headers: [] }],
-    ['headers', { headers: Promise.resolve({ tenant: 't1' }) }],
-    ['headers', { headers: new Map([['tenant', 't1']]) }],
-    ['headers', { headers: new Headers({ tenant: 't1' }) }],
-    ['headers', { headers: { long: 'x'.repeat(8_192) } }],
-    ['headers.tenant', { headers: { tenant: 7 } }],
-    ['availableAt', { availableAt: new Date(NaN) }],
-    ['availableAt', { availableAt: '2026-01-01' }],
-    ['availableAt', { availableAt: new Date(8.64e15) }],
-  ])('%s is named in the error for %o', (field, overrides) => {
+describe('an event field', () => {
+  test.each<[string, string, object]>([
+    ['empty', 'eventType', { eventType: '' }],
+    ['256 characters long', 'eventType', { eventType: 'x'.repeat(256) }],
+    ['256 bytes long in UTF-8', 'eventType', { eventType: 'ä'.repeat(128) }],
+    ['a string with a NUL', 'eventType', { eventType: 'a\0b' }],
+    ['undefined', 'eventType', { eventType: undefined }],
+    ['a number', 'eventType', { eventType: 7 }],
+    ['empty', 'orderingKey', { orderingKey: '' }],
+    ['256 characters long', 'orderingKey', { orderingKey: 'x'.repeat(256) }],
+    ['an unpaired surrogate', 'orderingKey', { orderingKey: '\udc00' }],
+    ['empty', 'destination', { destination: '' }],
+    ['empty', 'idempotencyKey', { idempotencyKey: '' }],
+    ['256 characters long', 'aggregateType', { aggregateType: 'x'.repeat(256) }],
+    ['a number', 'aggregateId', { aggregateId: 42 }],
+    ['a fraction', 'eventVersion', { eventVersion: 1.5 }],
+    ['too large', 'eventVersion', { eventVersion: 2 ** 31 }],
+    ['an array', 'headers', { headers: [] }],
+    ['a Promise', 'headers', { headers: Promise.resolve({ tenant: 't1' }) }],
+    ['a Map', 'headers', { headers: new Map([['tenant', 't1']]) }],
+    ['a Headers object', 'headers', { headers: new Headers({ tenant: 't1' }) }],
+    ['too large', 'headers', { headers: { long: 'x'.repeat(8_192) } }],
+    ['a number', 'headers.tenant', { headers: { tenant: 7 } }],
+    ['an invalid Date', 'availableAt', { availableAt: new Date(NaN) }],
+    ['a string', 'availableAt', { availableAt: '2026-01-01' }],
+    ['too far in the future', 'availableAt', { availableAt: new Date(8.64e15) }],
+  ])('that is %s is named in the error (%s)', (_, field, overrides) => {
     const error = captureRejection(overrides)
 
     expect(error.field).toBe(field)

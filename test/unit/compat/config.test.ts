@@ -7,20 +7,26 @@ const orders = { eventType: 'Order*', to: 'queue' }
 
 describe('a configuration in the format of commit 6b76a10', () => {
   it.each([
-    [{ routes: [orders], default: 'bus' }, { routes: [orders, buildCatchAllRoute('bus')] }],
-    [{ routes: [buildCatchAllRoute('queue'), orders], default: 'bus' }, { routes: [buildCatchAllRoute('queue')] }],
-    [{ cluster: { schema: 'public' } }, { cluster: {}, schema: 'outbox' }],
-    [{ schema: 'managed-elsewhere' }, { schemaManagement: 'managed-elsewhere' }],
+    ['a default destination', { routes: [orders], default: 'bus' }, { routes: [orders, buildCatchAllRoute('bus')] }],
     [
+      'routes after a catch-all route',
+      { routes: [buildCatchAllRoute('queue'), orders], default: 'bus' },
+      { routes: [buildCatchAllRoute('queue')] },
+    ],
+    ['"public" as cluster.schema', { cluster: { schema: 'public' } }, { cluster: {}, schema: 'outbox' }],
+    ['"managed-elsewhere" as its schema', { schema: 'managed-elsewhere' }, { schemaManagement: 'managed-elsewhere' }],
+    [
+      '"managed" as its schema and a custom cluster.schema',
       { schema: 'managed', cluster: { schema: 'billing' } },
       { schemaManagement: 'at-deployment', cluster: {}, schema: 'billing' },
     ],
-    [{ relay: { keyRows: 1, claimRows: 2 } }, { relay: { claimRows: 2 } }],
+    ['the removed keyRows setting', { relay: { keyRows: 1, claimRows: 2 } }, { relay: { claimRows: 2 } }],
     [
+      '"managed" as its schema and failedRetentionDays',
       { schema: 'managed', failedRetentionDays: 3 },
       { schemaManagement: 'at-deployment', failedRetentionDays: 3 },
     ],
-  ])('%j becomes %j, with a warning', (config, expected) => {
+  ])('is upgraded with a warning if it has %s', (_, config, expected) => {
     const untouched = structuredClone(config)
     const { value, warnings } = upgradeConfig(config)
 

@@ -9,14 +9,14 @@ const raw = { ...queue, format: 'raw' } as const
 const hook = { type: 'webhook', url: 'https://example.com/a' } as const
 
 test.each<[string, number, Destination, Destination, string[]]>([
-  ['another format', 1, raw, queue, ['first']],
-  ['the same format', 0, raw, raw, ['first']],
-  ['the default format by name', 0, queue, { ...queue, format: 'cloudevents' }, ['first']],
-  ['a route', 0, raw, queue, ['first', 'second']],
+  ['the same queue and a different format', 1, raw, queue, ['first']],
+  ['the same queue and format', 0, raw, raw, ['first']],
+  ['the default format specified explicitly', 0, queue, { ...queue, format: 'cloudevents' }, ['first']],
+  ['a different format and a route to it', 0, raw, queue, ['first', 'second']],
   ['another queue', 0, raw, { ...queue, queueUrl: `${queue.queueUrl}-2` }, ['first']],
-  ['another format for one webhook', 1, hook, { ...hook, format: 'binary' }, ['first']],
+  ['the same webhook and a different format', 1, hook, { ...hook, format: 'binary' }, ['first']],
   ["another path on a webhook's host", 0, hook, { ...hook, url: `${hook.url}/b`, format: 'raw' }, ['first']],
-])('a second destination with %s causes %i warnings', (_, warnings, first, second, to) => {
+])('a second destination with %s causes %i format mismatch warning(s)', (_, warnings, first, second, to) => {
   const stored = {
     ...routing(['first', 'second'], [{ eventType: '*', to }]),
     targets: getTargetsByName({ first, second }),

@@ -38,11 +38,11 @@ const rabbitmq = { type: 'rabbitmq', url: 'amqps://broker', exchange: 'orders', 
 function createDestinationParsers(base: { type: string }, ...keys: string[]): Record<string, InputParser> {
   const entries = keys.flatMap((key): [string, InputParser][] => [
     [
-      `${key} of ${base.type} in the file`,
+      `${base.type}.${key} in the file`,
       (value) => parsePartialConfig({ destinations: { one: { ...base, [key]: value } } }),
     ],
     [
-      `${key} of ${base.type} in a variable`,
+      `${base.type}.${key} in a variable`,
       (value) => createVariableParser(relaySettings.destinations)({ one: { ...base, [key]: value } }),
     ],
   ])
@@ -67,11 +67,11 @@ const secretInputs: Record<string, InputParser> = {
   ...createDestinationParsers(kafka, 'secretArn', 'auth', 'sasl'),
   ...createDestinationParsers(rabbitmq, 'url'),
   'a header': (value) => parsePartialConfig({ destinations: { one: { ...webhook, headers: { 'x-api-key': value } } } }),
-  'a header beside a mistake': (value) =>
+  'an invalid webhook with a header': (value) =>
     createVariableParser(relaySettings.destinations)({ one: { ...webhook, maxBytes: 1, headers: { a: value } } }),
-  'JSON that is cut off': (value) =>
+  'truncated JSON': (value) =>
     createVariableParser(relaySettings.destinations)(JSON.stringify({ one: { secret: value } }).slice(0, -1)),
-  "the secretArn of a service's Data API": (value) => {
+  "a Data API client's secretArn": (value) => {
     const serviceError = { name: 'InvalidSecretException', message: `Invalid secret ARN ${toText(value)}` }
     throw classifyFailure(serviceError, { resourceArn: clusterArn, secretArn: toText(value), database: 'shop' }).error
   },
@@ -125,8 +125,8 @@ test.each([
   ['OUTBOX_SECRET_ARN', clusterArn],
   ['--user-secret', clusterArn],
   ['cluster.secretArn', `${secretArn} `],
-  ['auth of kafka in the file', 'SCRAM-SHA-512'],
-  ['url of webhook in a variable', 'ftp://example.com'],
+  ['kafka.auth in the file', 'SCRAM-SHA-512'],
+  ['webhook.url in a variable', 'ftp://example.com'],
 ])('an error about %s shows %j, which has the expected form', async (name, value) => {
   expect(await captureErrorMessage(secretInputs[name]!, value)).toContain(value)
 })

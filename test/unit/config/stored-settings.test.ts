@@ -44,8 +44,8 @@ it('the migration fails instead of recording the routes of another revision', as
 
 it.each([
   ['cannot be read', []],
-  ['are half updated', [newParts[0]!, oldParts[1]!]],
-  ['have more parts than it knows', buildSecretParts('new', 4000)],
+  ['are only partly updated', [newParts[0]!, oldParts[1]!]],
+  ['are split into more parts than it was deployed with', buildSecretParts('new', 4000)],
 ])('a relay keeps its previous settings only while the secrets %s', async (_, interimSecrets) => {
   let secrets = oldParts
   const staleWarnings: string[] = []

@@ -82,12 +82,12 @@ describe('the canary', () => {
   })
 
   it.each<[string, Readonly<Record<string, unknown>>]>([
-    ['another installation', { detail: { ...payload, installation: 'billing' } }],
-    ['a destination that it does not watch', { detail: { ...payload, destination: 'gone' } }],
-    ['nobody', { detail: {} }],
-    ['a time that is none', { time: 'soon' }],
-    ['no detail', { detail: null }],
-  ])('ignores an unrecognized canary without writing a new one: %s', async (_what, changes) => {
+    ['it is from another installation', { detail: { ...payload, installation: 'billing' } }],
+    ['its destination is not monitored', { detail: { ...payload, destination: 'gone' } }],
+    ['its detail is empty', { detail: {} }],
+    ['its timestamp is invalid', { time: 'soon' }],
+    ['its detail is null', { detail: null }],
+  ])('ignores a canary event without writing a new one if %s', async (_what, changes) => {
     expect(await run(buildRuleEvent('raw', changes))).toEqual({ kind: 'ignored' })
     expect(telemetry.metrics).toEqual([])
     expect(telemetry.logged('canary-ignored')).toHaveLength(1)

@@ -119,7 +119,7 @@ describe.each(['Lambda', 'process'] as const)('large events in a relay (%s)', (h
   it.each([
     ['ten queues', 10, 1, {}],
     ['ten queues with an ordering key', 10, 1, { orderingKey: 'key' }],
-    ['thirty queues at 100 kB', 30, 1, { payloadBytes: 100_000 }],
+    ['thirty queues with 100 kB payloads', 30, 1, { payloadBytes: 100_000 }],
     ['eight pairs of queues', 16, 8, {}],
   ])('are read once for %s', async (_, count, groups, changes) => {
     const queues = times(count, (index) => ({ events: buildLargeEvents(`group${index % groups}`, 10, changes) }))
@@ -144,7 +144,7 @@ describe.each(['Lambda', 'process'] as const)('large events in a relay (%s)', (h
     expect(peak.reads).toBe(3)
   })
 
-  it('wait for a lost read only at the destinations of that event', async () => {
+  it('delay only their own destinations if a payload read times out', async () => {
     const { acceptedAt } = start(host, [
       ...times(4, () => ({ events: buildLargeEvents('lost', 1) })),
       { events: buildLargeEvents('other', 10) },
@@ -180,7 +180,7 @@ describe('the payload cache', () => {
   })
 })
 
-describe('the send limit', () => {
+describe('the concurrency limit for large events', () => {
   it.each([
     { host: 'Lambda', type: 'queues', sends: 10 },
     // Webhooks are limited only by size: 2 MB / 100 kB.
@@ -271,7 +271,7 @@ describe('the send limit', () => {
   })
 })
 
-describe('the send limit with webhooks', () => {
+describe('the concurrency limit for large events with webhooks', () => {
   const buildWebhook = (requestMs: number): Queue => ({
     events: buildLargeEvents('hook', 20),
     requestMs,

@@ -7,9 +7,9 @@ const newRoleMessage = 'The execution role you provide must allow AWS EventBridg
 
 /** Each row specifies the second when scheduling starts and the minutes requested from Scheduler. */
 it.each([
-  { title: 'books the next minute', atSeconds: 49, minutes: [1] },
-  { title: 'skips a minute that is less than ten seconds away', atSeconds: 51, minutes: [2] },
-  { title: 'books again if its minute has begun meanwhile', atSeconds: 49, callSeconds: 12, minutes: [1, 2] },
+  { title: 'uses the next minute', atSeconds: 49, minutes: [1] },
+  { title: 'skips a minute that is under 10 s away', atSeconds: 51, minutes: [2] },
+  { title: 'retries if its minute has begun', atSeconds: 49, callSeconds: 12, minutes: [1, 2] },
   {
     title: 'waits until a new role is accepted',
     atSeconds: 40,
@@ -17,9 +17,9 @@ it.each([
     untilSeconds: 75,
     minutes: [1, 2],
   },
-  { title: 'retries another error', atSeconds: 0, error: 'Rate exceeded', untilSeconds: 1, minutes: [1] },
+  { title: 'retries after throttling', atSeconds: 0, error: 'Rate exceeded', untilSeconds: 1, minutes: [1] },
   {
-    title: 'reports any other error that lasts',
+    title: 'reports a persistent error',
     atSeconds: 0,
     error: 'Denied',
     untilSeconds: 5,

@@ -94,7 +94,7 @@ describe('classification of network errors', () => {
       'not-executed, backoff',
     ],
     [
-      'a connection that timed out in the making',
+      'a timeout while connecting',
       createError('TimeoutError', 'connect ETIMEDOUT', null, { code: 'ETIMEDOUT', syscall: 'connect' }),
       'not-executed, backoff',
     ],
@@ -107,26 +107,30 @@ describe('classification of network errors', () => {
       ),
       'not-executed, backoff',
     ],
-    ['a reset', createError('TimeoutError', 'socket hang up', null, { code: 'ECONNRESET' }), 'ambiguous, backoff'],
+    [
+      'a connection reset',
+      createError('TimeoutError', 'socket hang up', null, { code: 'ECONNRESET' }),
+      'ambiguous, backoff',
+    ],
     ['a broken pipe', createError('TimeoutError', 'write EPIPE', null, { code: 'EPIPE' }), 'ambiguous, backoff'],
     [
       'a request timeout',
       createError('TimeoutError', 'exceeded requestTimeout', null, { code: 'ETIMEDOUT' }),
       'ambiguous, backoff',
     ],
-    ['a call cut at its deadline', createError('AbortError', 'Request aborted', null), 'ambiguous, backoff'],
+    ['a call aborted at its deadline', createError('AbortError', 'Request aborted', null), 'ambiguous, backoff'],
     [
-      'a connection that breaks in its encryption, after the call was sent',
+      'a TLS decryption failure',
       createError('Error', 'bad record mac', null, { code: 'ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC' }),
       'ambiguous, backoff',
     ],
-    ['a broken connection of the fetch handler', createError('TypeError', 'fetch failed', null), 'ambiguous, backoff'],
+    ['a failed fetch', createError('TypeError', 'fetch failed', null), 'ambiguous, backoff'],
     [
-      'a port that speaks no TLS',
+      'a port without TLS',
       createError('Error', 'wrong version number', null, { code: 'ERR_SSL_WRONG_VERSION_NUMBER' }),
       'permanent, never',
     ],
-    ['an answer cut in the middle', createError('Error', 'aborted', 200, { code: 'ECONNRESET' }), 'ambiguous, backoff'],
+    ['a truncated response', createError('Error', 'aborted', 200, { code: 'ECONNRESET' }), 'ambiguous, backoff'],
     [
       'an untrusted certificate',
       createError('Error', 'self-signed certificate', null, { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' }),
@@ -138,7 +142,7 @@ describe('classification of network errors', () => {
       'permanent, never',
     ],
     ['a missing region', createError('Error', 'Region is missing', null), 'permanent, never'],
-    ['something that is no error', 'text', 'permanent, never'],
+    ['a thrown string', 'text', 'permanent, never'],
   ])('determines whether the request may have been sent: %s', (_what, error, expected) => {
     expect(classify(error)).toBe(expected)
   })
@@ -202,7 +206,7 @@ describe('classification by the message text', () => {
     ['DatabaseErrorException', 'Transaction is still running a query.', 'not-executed, backoff'],
     ['BadRequestException', 'Communications link failure', 'ambiguous, backoff'],
     ['ValidationException', "Multistatements aren't supported.", 'permanent, never'],
-  ])('%s with the message "%s" gets the matching failure kind and retry pace', (name, message, expected) => {
+  ])('%s with the message "%s" is classified as %s', (name, message, expected) => {
     expect(classify(createError(name, message))).toBe(expected)
   })
 })
@@ -285,7 +289,7 @@ describe('one-line error messages', () => {
       'ERROR: column "id" is of type uuid but expression is of type text; SQLState: 42804',
       'CAST(:id AS uuid)',
     ],
-  ])('%s with the message "%s" gets advice', (name, message, advice) => {
+  ])('%s with the message "%s" gets advice that mentions "%s"', (name, message, advice) => {
     expect(formatMessage(createError(name, message))).toContain(advice)
     expect(formatMessage(createError(name, message))).not.toMatch(/[\r\n]|undefined/)
   })
@@ -306,14 +310,14 @@ describe('one-line error messages', () => {
 
   test.each([
     [
-      'a row in Detail',
+      'a row quoted in the error detail',
       'ERROR: new row violates check constraint "c"\n  Detail: Failing row contains (1, s3cret).; SQLState: 23514',
     ],
     [
-      'a key in Detail on the same line',
+      'a key quoted in an inline error detail',
       'ERROR: duplicate key violates "u"; Detail: Key (k)=(s3cret) already exists.; SQLState: 23505',
     ],
-    ['a value in the message itself', 'ERROR: invalid input syntax for type uuid: "s3cret"; SQLState: 22P02'],
+    ['a quoted input value', 'ERROR: invalid input syntax for type uuid: "s3cret"; SQLState: 22P02'],
     [
       'a context line',
       'ERROR: invalid input syntax for type json\n  Where: JSON data, line 1: s3cret; SQLState: 22P02',

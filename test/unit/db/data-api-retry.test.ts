@@ -199,9 +199,9 @@ describe('the deadline', () => {
 describe('after an ambiguous attempt', () => {
   test.each([
     ['a permanent failure', sqlError('23505')],
-    ['a lost right', createServiceError('AccessDeniedException', '', 403)],
+    ['an access denial', createServiceError('AccessDeniedException', '', 403)],
     ['a lost transaction', createServiceError('TransactionNotFoundException', '', 404)],
-  ])('%s of a later attempt is reported as ambiguous', async (_what, error) => {
+  ])('%s on a later attempt is reported as ambiguous', async (_what, error) => {
     const { outcome, message } = await send([createServiceError('InternalServerErrorException', '', 500), error])
 
     expect(outcome).toBe('ambiguous')

@@ -66,11 +66,11 @@ describe('a statement through the Data API', () => {
   })
 
   const ambiguousFailures: [string, ScriptedReply][] = [
-    ['a reset', 'reset'],
-    ['an answer cut in the middle', 'truncated'],
-    ['an unavailable database', unavailable],
+    ['a connection reset', 'reset'],
+    ['a truncated response', 'truncated'],
+    ['a DatabaseUnavailableException', unavailable],
     ['an internal error', { error: 'InternalServerErrorException', status: 500 }],
-    ['a gateway that answers in HTML', { answer: '<html>bad gateway</html>', status: 502 }],
+    ['an HTML error page from a gateway', { answer: '<html>bad gateway</html>', status: 502 }],
   ]
 
   test.each(ambiguousFailures)('is retried after %s if it is repeatable', async (_what, failure) => {

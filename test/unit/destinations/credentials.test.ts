@@ -20,25 +20,54 @@ afterEach(() => void vi.unstubAllEnvs())
 
 describe('an invalid destination', () => {
   it.each([
-    [{ ...webhook, url: 'http://example.com/private' }, 'url must be an https:// URL'],
-    [{ ...webhook, url: 'http://127.0.0.1.example.com?private' }, 'url must be an https:// URL'],
-    [{ ...webhook, url: 'http://orders:8080/private', allowHttp: false }, 'Set allowHttp to true'],
-    [{ ...webhook, url: 'ftp://orders/private', allowHttp: true }, 'url must be an https:// or http:// URL'],
-    [{ ...webhook, url: 'example.com/private' }, 'Received: "example.com/***"'],
-    [{ ...webhook, secretEnv: 'whsec_private' }, 'secretEnv must be the name of an environment variable'],
-    [{ ...webhook, secretArn, secretEnv: 'A' }, 'has both secretArn and secretEnv'],
-    [[webhook], 'must be an object'],
-    [{ ...rabbitmq, url: 'amqps://relay:private@example.com' }, 'url must not contain a user or password'],
-    [{ ...rabbitmq, url: 'amqps://relay:private/1@example.com' }, 'url must be amqps://'],
-    [{ ...rabbitmq, url: 'amqps://relay:1/private@example.com', secretArn }, 'url must be amqps://'],
+    ['an HTTP URL', { ...webhook, url: 'http://example.com/private' }, 'url must be an https:// URL'],
     [
+      'an HTTP host that only resembles loopback',
+      { ...webhook, url: 'http://127.0.0.1.example.com?private' },
+      'url must be an https:// URL',
+    ],
+    [
+      'an HTTP URL with allowHttp set to false',
+      { ...webhook, url: 'http://orders:8080/private', allowHttp: false },
+      'Set allowHttp to true',
+    ],
+    [
+      'an FTP URL',
+      { ...webhook, url: 'ftp://orders/private', allowHttp: true },
+      'url must be an https:// or http:// URL',
+    ],
+    ['a URL without a scheme', { ...webhook, url: 'example.com/private' }, 'Received: "example.com/***"'],
+    [
+      'a secret as its secretEnv',
+      { ...webhook, secretEnv: 'whsec_private' },
+      'secretEnv must be the name of an environment variable',
+    ],
+    ['both secretArn and secretEnv', { ...webhook, secretArn, secretEnv: 'A' }, 'has both secretArn and secretEnv'],
+    ['an array as its value', [webhook], 'must be an object'],
+    [
+      'a password in its AMQP URL',
+      { ...rabbitmq, url: 'amqps://relay:private@example.com' },
+      'url must not contain a user or password',
+    ],
+    [
+      'a slash in its AMQP password',
+      { ...rabbitmq, url: 'amqps://relay:private/1@example.com' },
+      'url must be amqps://',
+    ],
+    [
+      'an AMQP password that resembles a port and path',
+      { ...rabbitmq, url: 'amqps://relay:1/private@example.com', secretArn },
+      'url must be amqps://',
+    ],
+    [
+      'a query in its AMQP URL',
       { ...rabbitmq, url: 'amqps://example.com/shop?heartbeat=private' },
       'Remove all query parameters, including "heartbeat"',
     ],
-    [{ ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
-    [{ ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must be at most 255 bytes'],
-    [rabbitmq, 'needs secretArn or secretEnv'],
-  ])('is rejected in the file without quoting a credential: %j', (partner, message) => {
+    ['an unescaped slash in its virtual host', { ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
+    ['a 256-byte routing key', { ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must be at most 255 bytes'],
+    ['a remote broker but no secret', rabbitmq, 'needs secretArn or secretEnv'],
+  ])('is rejected in the file without quoting a credential if it has %s', (_, partner, message) => {
     const parse = (): unknown => parsePartialConfig({ destinations: { partner } })
 
     expect(parse).toThrow(message)

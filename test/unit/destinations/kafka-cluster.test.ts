@@ -112,36 +112,58 @@ describe('the list of servers', () => {
   })
 })
 
-describe('a partition that fails', () => {
+describe('a failing Kafka partition', () => {
   it.each<[string, string, Partition[], boolean]>([
-    ['has no leader, while another has one', 'KafkaNoLeader', [offline, buildPartition(1)], true],
-    ['has no leader, like all others', 'KafkaNoLeader', [offline, offline], false],
-    ['lacks replicas that another has', 'KafkaNotEnoughReplicas', [buildPartition(1, 1), buildPartition(1, 2)], true],
-    ['lacks replicas, like all others', 'KafkaNotEnoughReplicas', [buildPartition(1, 1), buildPartition(2, 1)], false],
-    ['has an unreachable leader of its own', 'KafkaUnavailable', [buildPartition(1), buildPartition(2)], true],
     [
-      'has the same unreachable leader as all others',
+      'affects only its own events if another partition has a leader',
+      'KafkaNoLeader',
+      [offline, buildPartition(1)],
+      true,
+    ],
+    ['stops the destination if no partition has a leader', 'KafkaNoLeader', [offline, offline], false],
+    [
+      'affects only its own events if another partition has more replicas',
+      'KafkaNotEnoughReplicas',
+      [buildPartition(1, 1), buildPartition(1, 2)],
+      true,
+    ],
+    [
+      'stops the destination if all partitions have too few replicas',
+      'KafkaNotEnoughReplicas',
+      [buildPartition(1, 1), buildPartition(2, 1)],
+      false,
+    ],
+    [
+      'affects only its own events if another partition has a different leader',
+      'KafkaUnavailable',
+      [buildPartition(1), buildPartition(2)],
+      true,
+    ],
+    [
+      'stops the destination if all partitions share its unreachable leader',
       'KafkaUnavailable',
       [buildPartition(1), buildPartition(1)],
       false,
     ],
-    ['may not be written to', 'KafkaAuthorizationFailed', [buildPartition(1), buildPartition(2)], false],
-  ])(
-    'stops the destination only if no other partition is usable: it %s (%s)',
-    async (_, code, partitions, isPartitionOnly) => {
-      const fault = { ...classifyPartitionError('any', 0), code }
+    [
+      'stops the destination if write access is denied',
+      'KafkaAuthorizationFailed',
+      [buildPartition(1), buildPartition(2)],
+      false,
+    ],
+  ])('%s (%s)', async (_, code, partitions, isPartitionOnly) => {
+    const fault = { ...classifyPartitionError('any', 0), code }
 
-      const result = await publishBatches(
-        [message],
-        [new Map([[0, [message]]])],
-        () => Promise.resolve(new Map([[0, fault]])),
-        (errorCode, index) => hasUnaffectedPartition(errorCode, index, partitions),
-      )
-      const expected = isPartitionOnly ? { entries: [{ kind: 'refused', fault: 'busy' }] } : fault
+    const result = await publishBatches(
+      [message],
+      [new Map([[0, [message]]])],
+      () => Promise.resolve(new Map([[0, fault]])),
+      (errorCode, index) => hasUnaffectedPartition(errorCode, index, partitions),
+    )
+    const expected = isPartitionOnly ? { entries: [{ kind: 'refused', fault: 'busy' }] } : fault
 
-      expect(result).toMatchObject(expected)
-    },
-  )
+    expect(result).toMatchObject(expected)
+  })
 
   it('gets no records without a key while it has no leader', () => {
     const partitions = [...Array.from({ length: 999 }, () => offline), buildPartition(1)]

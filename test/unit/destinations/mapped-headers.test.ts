@@ -137,13 +137,13 @@ describe('the message group on a standard queue or topic', () => {
   const messageGroupId = headers.tenant
 
   it.each([
-    ['t1', 't1'],
-    [42, '42'],
-    ['two words', expect.stringMatching(/^[\da-f]{64}$/)],
-    ['', undefined],
-    [undefined, undefined],
-    [[], undefined],
-  ])('is derived from the header value %j', (value, group) => {
+    ['copied from a string header', 't1', 't1'],
+    ['converted from a numeric header', 42, '42'],
+    ['hashed if the header contains a space', 'two words', expect.stringMatching(/^[\da-f]{64}$/)],
+    ['omitted if the header is empty', '', undefined],
+    ['omitted if the header is missing', undefined, undefined],
+    ['omitted if the header is an array', [], undefined],
+  ])('is %s', (_, value, group) => {
     const entries = [
       getEntry(encodeForSqs(withTenant(value), { ...queue, messageGroupId }, 'shop', limit)),
       getEntry(encodeForSns(withTenant(value), { ...topic, messageGroupId }, 'shop', limit)),

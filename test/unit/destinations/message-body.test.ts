@@ -29,9 +29,9 @@ describe('the binary format', () => {
 
   it.each([
     ['on one line', toBinaryPayload(base64)],
-    ['with the line breaks of a database', toBinaryPayload(base64.replaceAll(/.{76}/g, '$&\n'))],
+    ['with a line break every 76 characters', toBinaryPayload(base64.replaceAll(/.{76}/g, '$&\n'))],
     ['without padding', toBinaryPayload(base64.replaceAll('=', ''))],
-    ['with the escapes of PHP', toBinaryPayload(base64).replaceAll('/', '\\/')],
+    ['with PHP-style escaped slashes', toBinaryPayload(base64).replaceAll('/', '\\/')],
   ])('decodes base64 %s', (_, payload) => {
     expect(encode({ format: 'binary' }, { payload })).toMatchObject({ value: ALL_BYTES })
   })

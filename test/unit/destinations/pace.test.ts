@@ -51,14 +51,14 @@ async function startSilentServer(): Promise<number> {
 }
 
 describe.each(types)('a destination of type %s', (type) => {
-  it('keeps its pace in the local stack', () => {
+  it('keeps its timeout, concurrency and rate limit in the local stack', () => {
     const { destinations } = readLocalConfig({ destinations: { out: { ...buildConfigs(1)[type], ...pace } } } as object)
 
     expect(planResources(destinations, 'http://127.0.0.1:1').destinations.out).toMatchObject(pace)
   })
 
   // On Node.js 20, Kafka's client does not load, so its request fails before the timeout.
-  it('exposes its pace and aborts a request after its own timeout', async () => {
+  it('exposes its request limits and aborts a request after its own timeout', async () => {
     const publisher = await open(parseDestination({ ...buildConfigs(await startSilentServer())[type], ...pace }))
 
     expect(publisher.pace).toEqual(pace)
@@ -66,7 +66,7 @@ describe.each(types)('a destination of type %s', (type) => {
   })
 })
 
-it("a destination without a pace uses the relay's timeout and has no rate limit", async () => {
+it("by default, a destination uses the relay's timeout and has no rate limit", async () => {
   expect((await open(parseDestination(buildConfigs(1).webhook))).pace).toEqual({ requestTimeoutMs: RELAY_TIMEOUT_MS })
 })
 
@@ -76,7 +76,7 @@ it.each([
   [{ requestsInFlight: 65 }, /^destinations.out.requestsInFlight must be .*64.* Received: 65$/],
   [{ maxPerSecond: 0 }, /^destinations.out.maxPerSecond must be .*1.* Received: 0$/],
   [{ maxPerSecond: 0.5 }, /^destinations.out.maxPerSecond must be .*whole.* Received: 0.5$/],
-])('rejects the pace %j', (invalidPace, message) => {
+])('rejects the destination setting %j', (invalidPace, message) => {
   expect(() => parseDestination({ ...buildConfigs(1).webhook, ...invalidPace })).toThrow(message)
 })
 

@@ -133,18 +133,15 @@ test("another producer's webhook ID that ends with a UUID is not treated as a re
 })
 
 test.each([
-  ['raw', again.payload, { code: 'ReplayUnmarked' }],
-  ['binary', again.payload, { code: 'ReplayUnmarked' }],
-  ['cloudevents', again.payload, { ok: true }],
-  ['raw', 'null', { ok: true }],
-] as const)(
-  'preparing a Debezium replay in the %s format with the payload %s returns %j',
-  (format, payload, expected) => {
-    const connection = connectDebezium({ type: 'debezium', topic: 't', format, tombstones: true }, {
-      source,
-      store: {},
-    } as never)
+  ['rejected', 'raw', again.payload, { code: 'ReplayUnmarked' }],
+  ['rejected', 'binary', again.payload, { code: 'ReplayUnmarked' }],
+  ['accepted', 'cloudevents', again.payload, { ok: true }],
+  ['accepted for a tombstone', 'raw', 'null', { ok: true }],
+] as const)('a Debezium replay with --again is %s in the %s format', (_, format, payload, expected) => {
+  const connection = connectDebezium({ type: 'debezium', topic: 't', format, tombstones: true }, {
+    source,
+    store: {},
+  } as never)
 
-    expect(connection.publisher().prepare({ ...again, payload })).toMatchObject(expected)
-  },
-)
+  expect(connection.publisher().prepare({ ...again, payload })).toMatchObject(expected)
+})

@@ -48,13 +48,17 @@ describe.each(['Kafka with TLS', 'amqps', 'https'] as const)('a secret for %s', 
     ['a certificate without its key', { cert }, '"cert" and "key"'],
     ["another certificate's key", { cert, key: authority.key }, '"cert" and "key"'],
     ['an encrypted key without its passphrase', { cert, key: encryptedKey }, '"passphrase"'],
-    ['a path as the authority', { cert, key, ca: '/etc/ca.pem' }, '"ca" in the secret must contain PEM'],
+    [
+      'a file path instead of a CA certificate',
+      { cert, key, ca: '/etc/ca.pem' },
+      '"ca" in the secret must contain PEM',
+    ],
     [
       'line breaks that were escaped twice',
       { cert, key, ca: ca.replaceAll('\n', '\\n') },
       'including their line breaks',
     ],
-    ['a list of authorities', { cert, key, ca: [ca] }, '"ca" in the secret must be a non-empty string'],
+    ['an array of CA certificates', { cert, key, ca: [ca] }, '"ca" in the secret must be a non-empty string'],
   ])('is rejected with %s', (_, secret, message) => {
     expect(() => parse(kind, secret)).toThrow(message)
   })

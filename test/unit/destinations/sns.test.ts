@@ -149,16 +149,16 @@ describe('an SNS message', () => {
     expect(limits(undefined, 600_000)).toMatchObject({ maxBytes: 600_000, maxBytesFrom: setting })
   })
 
-  it.each(['Order\u0001', 'Order\uFFFE'])(
-    'is rejected if its event type has a forbidden character (%#)',
-    (eventType) => {
-      expect(createPublisher().prepare(outboundEvent({ eventType }))).toMatchObject({
-        ok: false,
-        code: 'InvalidCharacters',
-        reason: expect.stringContaining('SNS') as string,
-      })
-    },
-  )
+  it.each([
+    ['U+0001', 'Order\u0001'],
+    ['U+FFFE', 'Order\uFFFE'],
+  ])('is rejected if its event type has the forbidden character %s', (_, eventType) => {
+    expect(createPublisher().prepare(outboundEvent({ eventType }))).toMatchObject({
+      ok: false,
+      code: 'InvalidCharacters',
+      reason: expect.stringContaining('SNS') as string,
+    })
+  })
 
   it('escapes forbidden characters in its payload', () => {
     expect(prepare(outboundEvent({ payload: '{"a":"\uFFFF"}' }), { format: 'raw' }).entry.Message).toBe(

@@ -135,15 +135,15 @@ describe('an SQS message', () => {
     })
   })
 
-  it.each(['Order\u0001', 'Order\uFFFE'])(
-    'is rejected if its event type has a forbidden character (%#)',
-    (eventType) => {
-      expect(createPublisher().prepare(outboundEvent({ eventType }))).toMatchObject({
-        ok: false,
-        code: 'InvalidCharacters',
-      })
-    },
-  )
+  it.each([
+    ['U+0001', 'Order\u0001'],
+    ['U+FFFE', 'Order\uFFFE'],
+  ])('is rejected if its event type has the forbidden character %s', (_, eventType) => {
+    expect(createPublisher().prepare(outboundEvent({ eventType }))).toMatchObject({
+      ok: false,
+      code: 'InvalidCharacters',
+    })
+  })
 
   it('escapes forbidden characters in its payload', () => {
     expect(prepare(outboundEvent({ payload: '{"a":"\uFFFF"}' }), { format: 'raw' }).entry.MessageBody).toBe(

@@ -61,10 +61,14 @@ describe("an event's own trace header", () => {
     outboundEvent({ headers: JSON.stringify({ 'X-Amzn-Trace-Id': header }) })
 
   it.each([
-    [TRACE_IN_LAMBDA, TRACE],
-    [`Self=1-67891234-12456789abcdef012345678; ${ROOT};Parent=oops`, ROOT],
-    ['Root=oops;Sampled=1', undefined],
-  ])('%s reaches SQS as %s', (header, expected) => {
+    ["reaches SQS without Lambda's Lineage field", TRACE_IN_LAMBDA, TRACE],
+    [
+      'reaches SQS without its Self field or an invalid Parent',
+      `Self=1-67891234-12456789abcdef012345678; ${ROOT};Parent=oops`,
+      ROOT,
+    ],
+    ['is not sent to SQS if its Root is invalid', 'Root=oops;Sampled=1', undefined],
+  ])('%s', (_, header, expected) => {
     const encoded = encodeForQueue(tracedEvent(header), { type: 'sqs', queueUrl: 'orders' }, 'orders', limit)
 
     expect(encoded.ok && encoded.message.entry.MessageSystemAttributes?.AWSTraceHeader?.StringValue).toBe(expected)

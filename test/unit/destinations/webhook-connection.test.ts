@@ -123,15 +123,27 @@ describe('the proxy environment', () => {
     return { proxy: proxy?.origin, warnings }
   }
 
-  it.each<[Record<string, string>, boolean | undefined, string[], boolean]>([
-    [{}, undefined, [], false],
-    [{}, true, [], true],
-    [{ NODE_USE_ENV_PROXY: '1' }, undefined, [], true],
-    [{ NODE_USE_ENV_PROXY: '0' }, undefined, [], false],
-    [{ NODE_USE_ENV_PROXY: '1' }, false, [], false],
-    [{ NODE_OPTIONS: '--enable-source-maps --use-env-proxy' }, undefined, [], true],
-    [{ NODE_USE_ENV_PROXY: '1' }, undefined, ['--no-use-env-proxy'], false],
-  ])('%j with useEnvProxy %s and the flags %j uses the proxy: %s', (env, useEnvProxy, execArgv, expected) => {
+  it.each<[string, Record<string, string>, boolean | undefined, string[], boolean]>([
+    ['ignored by default', {}, undefined, [], false],
+    ['used if useEnvProxy is true', {}, true, [], true],
+    ['used with NODE_USE_ENV_PROXY=1', { NODE_USE_ENV_PROXY: '1' }, undefined, [], true],
+    ['ignored with NODE_USE_ENV_PROXY=0', { NODE_USE_ENV_PROXY: '0' }, undefined, [], false],
+    ['ignored if useEnvProxy is false, despite NODE_USE_ENV_PROXY=1', { NODE_USE_ENV_PROXY: '1' }, false, [], false],
+    [
+      'used with --use-env-proxy in NODE_OPTIONS',
+      { NODE_OPTIONS: '--enable-source-maps --use-env-proxy' },
+      undefined,
+      [],
+      true,
+    ],
+    [
+      'ignored with --no-use-env-proxy, despite NODE_USE_ENV_PROXY=1',
+      { NODE_USE_ENV_PROXY: '1' },
+      undefined,
+      ['--no-use-env-proxy'],
+      false,
+    ],
+  ])('is %s', (_, env, useEnvProxy, execArgv, expected) => {
     expect(resolveProxy('https://a.test', { HTTPS_PROXY, ...env }, useEnvProxy, execArgv).proxy).toBe(
       expected ? HTTPS_PROXY : undefined,
     )
@@ -139,15 +151,36 @@ describe('the proxy environment', () => {
 
   it.each([
     [
+      'ignored if NO_PROXY matches the hostname',
       'https://api.partner.test',
       ['*', 'a, API.partner.test', '.partner.test', '*.partner.test', 'partner.test:443'],
       true,
     ],
-    ['https://api.partner.test', ['', 'ner.test', 'api.partner', 'partner.test:8443', '10.0.0.0/8', 'a,,b'], false],
-    ['https://10.1.2.3:8443', ['10.1.2.3', '10.1.2.3:8443', '10.0.0.0/8', 'a-b 10.1.2.1-10.1.2.9'], true],
-    ['https://10.1.2.3:8443', ['2.3', '10.1.2.3:443', '10.0.0.0/16', '::/0', '10.0.0.0/', '10.0.0.0/99'], false],
-    ['https://[fd00::1]', ['fd00::1', '[fd00::1]:443', 'fd00::/8'], true],
-  ])('for %s, each NO_PROXY of %j bypasses the proxy: %s', (url, values, isDirect) => {
+    [
+      'used if NO_PROXY does not match the hostname and port',
+      'https://api.partner.test',
+      ['', 'ner.test', 'api.partner', 'partner.test:8443', '10.0.0.0/8', 'a,,b'],
+      false,
+    ],
+    [
+      'ignored if NO_PROXY matches the IPv4 address',
+      'https://10.1.2.3:8443',
+      ['10.1.2.3', '10.1.2.3:8443', '10.0.0.0/8', 'a-b 10.1.2.1-10.1.2.9'],
+      true,
+    ],
+    [
+      'used if NO_PROXY does not match the IPv4 address and port',
+      'https://10.1.2.3:8443',
+      ['2.3', '10.1.2.3:443', '10.0.0.0/16', '::/0', '10.0.0.0/', '10.0.0.0/99'],
+      false,
+    ],
+    [
+      'ignored if NO_PROXY matches the IPv6 address',
+      'https://[fd00::1]',
+      ['fd00::1', '[fd00::1]:443', 'fd00::/8'],
+      true,
+    ],
+  ])('is %s (%s)', (_, url, values, isDirect) => {
     const direct = values.filter((NO_PROXY) => resolveProxy(url, { HTTPS_PROXY, NO_PROXY }, true).proxy === undefined)
 
     expect(direct).toEqual(isDirect ? values : [])

@@ -138,13 +138,13 @@ it('a Delete with different routes runs the migration and reports success even i
 const stored = { OUTBOX_SETTINGS_REVISION: 'one' }
 
 it.each<[situation: string, requested: Environment, own: Environment, expected: boolean]>([
-  ['another setting', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
-  ['another alarm age', { ...settings, OUTBOX_BACKLOG_AGE_SECONDS: '77' }, settings, true],
+  ['a different migration timeout', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
+  ['a different backlog alarm threshold', { ...settings, OUTBOX_BACKLOG_AGE_SECONDS: '77' }, settings, true],
   ['another installation', { ...settings, OUTBOX_INSTALLATION: 'billing' }, settings, true],
   ['no routes', {}, settings, true],
   ['the same stored settings', stored, stored, false],
-  ['the same stored references', { ...stored, OUTBOX_DESTINATIONS: 'queue-1' }, stored, false],
-  ['other stored references', { ...stored, OUTBOX_DESTINATIONS: 'queue-2' }, stored, true],
+  ['the same stored destinations', { ...stored, OUTBOX_DESTINATIONS: 'queue-1' }, stored, false],
+  ['different stored destinations', { ...stored, OUTBOX_DESTINATIONS: 'queue-2' }, stored, true],
   ['another revision', { OUTBOX_SETTINGS_REVISION: 'two' }, stored, true],
 ])('detects whether a request with %s records different settings', async (_, requested, currentSettings, expected) => {
   const loadStored = () => Promise.resolve({ OUTBOX_DESTINATIONS: 'queue-1', OUTBOX_ROUTES: '[]', ...currentSettings })

@@ -21,18 +21,33 @@ function setUpFailure(error: Error, times = Infinity, event: unknown = request('
 }
 
 it.each([
-  createDeniedError(),
-  new SchemaError('0001.sql: could not be applied', { cause: createDeniedError() }),
-  new SqlError('permanent', 'ForbiddenException: no', { errorName: 'ForbiddenException' }),
-  new SqlError('permanent', 'role/x is not authorized to perform: secretsmanager:GetSecretValue', {
-    errorName: 'BadRequestException',
-  }),
-  new SqlError('permanent', 'HttpEndpoint is not enabled', { errorName: 'HttpEndpointNotEnabledException' }),
-  new SqlError('permanent', 'no such database', { errorName: 'DatabaseNotFoundException' }),
-  new OutboxError('SecretUnreadable', 'no', {
-    cause: Object.assign(new Error('no'), { name: 'AccessDeniedException' }),
-  }),
-])('a permission that has not propagated yet is retried: %s', async (error) => {
+  ['an AccessDeniedException', createDeniedError()],
+  [
+    'an access denial while applying a file',
+    new SchemaError('0001.sql: could not be applied', { cause: createDeniedError() }),
+  ],
+  ['a ForbiddenException', new SqlError('permanent', 'ForbiddenException: no', { errorName: 'ForbiddenException' })],
+  [
+    'the Data API is denied access to the secret',
+    new SqlError('permanent', 'role/x is not authorized to perform: secretsmanager:GetSecretValue', {
+      errorName: 'BadRequestException',
+    }),
+  ],
+  [
+    'an HttpEndpointNotEnabledException',
+    new SqlError('permanent', 'HttpEndpoint is not enabled', { errorName: 'HttpEndpointNotEnabledException' }),
+  ],
+  [
+    'a DatabaseNotFoundException',
+    new SqlError('permanent', 'no such database', { errorName: 'DatabaseNotFoundException' }),
+  ],
+  [
+    'an access denial from Secrets Manager',
+    new OutboxError('SecretUnreadable', 'no', {
+      cause: Object.assign(new Error('no'), { name: 'AccessDeniedException' }),
+    }),
+  ],
+])('a migration retries after %s', async (_, error) => {
   expect(await setUpFailure(error, 3).attempt()).toBe(4)
 })
 
@@ -52,12 +67,18 @@ it('an access denial is reported by the deadline if that is less than a minute a
 })
 
 it.each([
-  new SqlError('permanent', 'no', { errorName: 'InvalidSecretException' }),
-  new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28000', errorNumber: 1045 }),
-  new SchemaError('0001.sql', {
-    cause: new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28P01' }),
-  }),
-])('a rejected password is retried for five minutes because the Data API caches the old one: %s', async (error) => {
+  ['InvalidSecretException', new SqlError('permanent', 'no', { errorName: 'InvalidSecretException' })],
+  [
+    'MySQL error 1045',
+    new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28000', errorNumber: 1045 }),
+  ],
+  [
+    'PostgreSQL error 28P01',
+    new SchemaError('0001.sql', {
+      cause: new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28P01' }),
+    }),
+  ],
+])('a rejected password is retried for five minutes because the Data API caches the old one: %s', async (_, error) => {
   expect(await setUpFailure(error, 100).attempt()).toBe(101)
 
   const failingRun = setUpFailure(error)
@@ -83,12 +104,12 @@ const createStartingError = (errorName = 'HttpEndpointNotEnabledException') =>
   new SqlError('permanent', errorName, { errorName })
 
 it.each([
-  [request('Create'), 600],
-  [request('Update'), 600],
-  [{ terraform: {} }, 600],
-  [request('Delete'), 60],
-  [{}, 60],
-])('the event %j waits %i s for the Data API to start, logging once', async (event, maxSeconds) => {
+  ['a stack creation waits ten minutes', request('Create'), 600],
+  ['a stack update waits ten minutes', request('Update'), 600],
+  ['a Terraform deployment waits ten minutes', { terraform: {} }, 600],
+  ['a stack deletion waits one minute', request('Delete'), 60],
+  ['a manual invocation waits one minute', {}, 60],
+])('%s for the Data API to start, logging once', async (_, event, maxSeconds) => {
   for (const error of [
     createStartingError(),
     new SchemaError('0001.sql', { cause: createStartingError('DatabaseNotFoundException') }),

@@ -49,9 +49,9 @@ describe("a deployment's configuration file in the local stack", () => {
   const sqs = { type: 'sqs', create: {} }
   it.each<[string, unknown, string]>([
     ['is not JSON', '{', 'the file is not valid JSON ('],
-    ['is no object', [], 'config must be an object. Received: []'],
+    ['is not an object', [], 'config must be an object. Received: []'],
     [
-      'has a number at the wrong place',
+      'has a relay setting at the top level',
       { maxAttempts: 3 },
       'maxAttempts is not a valid property. Remove it. For valid properties, see docs/reference/configuration.md',
     ],
@@ -61,22 +61,22 @@ describe("a deployment's configuration file in the local stack", () => {
       'relay.maxAttempts must be at least 1. Received: 0 (attempts)',
     ],
     [
-      'has a destination of no type',
+      'has an unknown destination type',
       { destinations: { a: { type: 'unknown' } } },
       `destinations.a.type must be one of "${destinationTypes.join('", "')}". Received: "unknown"`,
     ],
     [
-      'gives the URL of a queue',
+      'specifies a queue URL instead of an ARN',
       { destinations: { a: { type: 'sqs', queueUrl: 'https://sqs.eu-west-1.amazonaws.com/111122223333/a' } } },
       'destinations.a.queueUrl is not a valid property. Did you mean queueArn?',
     ],
     [
-      'misspells a number',
+      'misspells a relay setting',
       { relay: { maxAttemps: 3 } },
       'relay.maxAttemps is not a valid property. Did you mean maxAttempts?',
     ],
     [
-      'misspells a property that must be there',
+      'misspells a required property',
       { routes: [{ eventTyp: '*', to: 'bus' }] },
       'routes[0].eventTyp is not a valid property. Did you mean eventType?',
     ],
@@ -86,12 +86,12 @@ describe("a deployment's configuration file in the local stack", () => {
       'destinations["my queue"]: its name must be 1 to 64 letters, digits, ".", "-" or "_", beginning with a letter or digit',
     ],
     [
-      'has a route to nowhere',
+      'has a route to an unknown destination',
       { destinations: { a: sqs }, routes: [{ eventType: '*', to: 'nowhere' }] },
       'routes[0].to sends "*" to "nowhere", which is not configured. Configured destinations: a',
     ],
     [
-      'does not say which queue',
+      'has an SQS destination without a queue',
       { destinations: { a: { type: 'sqs' } } },
       'destinations.a needs queueArn (for an existing resource) or create (for a new one). Add one of them',
     ],

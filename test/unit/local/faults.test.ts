@@ -147,7 +147,7 @@ describe('fault rules', () => {
     ['an unknown kind', { service: 'sqs', fault: { kind: 'explode' } }],
     ['a rate above 1', { service: 'sqs', rate: 1.5, fault: { kind: 'reset' } }],
     ['a field that does not exist', { service: 'sqs', oparation: 'SendMessage', fault: { kind: 'reset' } }],
-    ['resuming for a service that never sleeps', { service: 'sqs', fault: { kind: 'resuming', seconds: 1 } }],
+    ['a database resuming fault for SQS', { service: 'sqs', fault: { kind: 'resuming', seconds: 1 } }],
     ['an entry fault for the database', { service: 'rds-data', fault: { kind: 'swallow' } }],
     ['a destination for the database', { service: 'rds-data', destination: 'queue', fault: { kind: 'reset' } }],
   ])('are rejected with %s', (_what, rule) => {

@@ -54,7 +54,7 @@ describe('parameters of a statement', () => {
   })
 
   it.each([`SELECT 'open :a`, `SELECT "open`, `SELECT $x$ :a`, `SELECT /* /* :a */`, `SELECT E'\\`])(
-    'the unterminated text %s is left to PostgreSQL',
+    'the unterminated SQL %s is parsed without throwing',
     (sql) => {
       expect(() => parseSqlText(sql)).not.toThrow()
     },

@@ -306,9 +306,9 @@ describe('a backlog that exceeds the counting limits', () => {
 })
 
 test.each([
-  ['nothing else waits', [], traffic(1200, 800), 'blocked'],
-  ['the others are ordinary traffic', [{ ...cause, events: 3, oldestMs: nowMs }], traffic(800, 1200), 'blocked'],
-  ['the others are a backlog', [{ ...cause, events: 4000 }], traffic(800, 1200), '10 minutes'],
+  ['no other events are waiting', [], traffic(1200, 800), 'blocked'],
+  ['the other events are on time', [{ ...cause, events: 3, oldestMs: nowMs }], traffic(800, 1200), 'blocked'],
+  ['the other events are also late', [{ ...cause, events: 4000 }], traffic(800, 1200), '10 minutes'],
 ])('the time to drain excludes events blocked by a failed event if %s', (_, otherCauses, traffic, expected) => {
   const causes = [{ ...cause, failed: true, behind: 2000 }, ...otherCauses]
   const destinations = [{ ...healthyBacklog, due: 2000 + (otherCauses[0]?.events ?? 0), ageSeconds: 3600 }]
@@ -337,43 +337,63 @@ const manyKeys = { ...cause, events: 100, behind: 4000, keysBehind: 100, orderin
 const rejected = { ...cause, errorCode: 'InternalError', events: 5 }
 
 test.each<[string, Partial<DeliveryState>, RegExp]>([
-  ['no measurement', {}, /run outbox status again/],
+  ['no load measurement', {}, /run outbox status again/],
   [
-    'full slots, however fast a request is',
+    'fast requests at the concurrency limit',
     { loads: buildLoads({ busyPercent: 95 }) },
     /requestsInFlight to 24 if it can handle more load$/,
   ],
   [
-    'full slots and a level backlog',
+    'equal write and delivery rates at the concurrency limit',
     { loads: buildLoads({ busyPercent: 95 }), traffic: traffic(960, 960) },
     /requestsInFlight to 16/,
   ],
   [
-    'full slots that cannot be raised',
+    'requests at the highest allowed concurrency limit',
     { loads: buildLoads({ busyPercent: 95, requestsInFlight: 64 }) },
     /run more relays/,
   ],
-  ['full slots and a busy CPU', { loads: buildLoads({ busyPercent: 95, cpuPercent: 97 }) }, /give the relay more CPU/],
-  ['idle slots, however slow a request is', { loads: buildLoads({ requestMs: 2000 }) }, /run more relays/],
   [
-    'idle slots before it began',
+    'a busy CPU at the concurrency limit',
+    { loads: buildLoads({ busyPercent: 95, cpuPercent: 97 }) },
+    /give the relay more CPU/,
+  ],
+  ['slow requests with spare concurrency', { loads: buildLoads({ requestMs: 2000 }) }, /run more relays/],
+  [
+    'a load measurement that predates the backlog',
     { loads: buildLoads({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] },
     /run outbox status again/,
   ],
-  ['idle slots under a long transaction', { loads: buildLoads({}), horizonHolders: [session] }, /end the transaction/],
+  [
+    'spare concurrency and a long-running transaction',
+    { loads: buildLoads({}), horizonHolders: [session] },
+    /end the transaction/,
+  ],
   [
     'throttled requests',
     { loads: buildLoads({ throttledRequests: 9 }) },
     /increase the destination's rate limit or quota$/,
   ],
-  ['as few keys as slots', { loads: buildLoads({ busyPercent: 95 }), causes: fewKeys }, /more granular ordering keys/],
   [
-    'one long key among short ones',
+    'only as many ordering keys as concurrent requests',
+    { loads: buildLoads({ busyPercent: 95 }), causes: fewKeys },
+    /more granular ordering keys/,
+  ],
+  [
+    'one ordering key with most of the events',
     { loads: buildLoads({}), causes: [{ ...manyKeys, keysBehind: 1 }] },
     /more granular ordering keys/,
   ],
-  ['many keys, and a hot key of another destination', { loads: buildLoads({}), causes: [manyKeys] }, /run more relays/],
-  ['passes that send it nothing', { traffic: traffic(1200, 0) }, /have this destination in their configuration/],
+  [
+    'many ordering keys and a hot key at another destination',
+    { loads: buildLoads({}), causes: [manyKeys] },
+    /run more relays/,
+  ],
+  [
+    'relay runs that deliver nothing to its destination',
+    { traffic: traffic(1200, 0) },
+    /have this destination in their configuration/,
+  ],
   [
     'backoffs after failing requests',
     { loads: buildLoads({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
@@ -417,7 +437,7 @@ describe('a backlog behind a few ordering keys', () => {
     ['requests take 1.5 s', { claims: 345, claimed: 1060, load: { requestMs: 1529 } }, slowDestination],
     ['calls and requests are fast', { claims: 579, claimed: 1000, load: { requestMs: 112 } }, hotKey],
     ['slow requests delay the claims', { claims: 10, claimed: 50, load: { requestMs: 7000 } }, slowDestination],
-    ['long keys fill the buffer', { claims: 10, claimed: 5000, load: { requestMs: 75 } }, unclear],
+    ['events with the same keys fill the buffer', { claims: 10, claimed: 5000, load: { requestMs: 75 } }, unclear],
     ['the request slots are full', { claims: 25, load: { busyPercent: 95 } }, unclear],
     ['the CPU is busy', { claims: 25, load: { cpuPercent: 95 } }, unclear],
     ['most requests fail', { claims: 25, load: { failingPercent: 18 } }, unclear],
@@ -595,8 +615,8 @@ describe('a backlog that is older than its alarm allows', () => {
     ],
     ['that is rejected', { causes: [{ ...waiting, errorCode: 'InternalError' }] }],
     ['that is throttled', { causes: [{ ...waiting, errorCode: 'Throttling' }] }],
-    ['that drains', { causes: [waiting], traffic: traffic(0, 100) }],
-    ['that stands still', { causes: [waiting] }],
+    ['in a shrinking backlog', { causes: [waiting], traffic: traffic(0, 100) }],
+    ['in a stalled backlog', { causes: [waiting] }],
     [
       'behind an event that was just retried',
       { destinations: [{ ...healthyBacklog, ageSeconds: 300 }], causes: [{ ...cause, behind: 39, oldestMs: nowMs }] },

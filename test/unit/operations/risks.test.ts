@@ -100,7 +100,7 @@ describe('a diagnostic', () => {
   test.each([
     [1, ['send', 'discard']],
     [2, ['send']],
-  ])('for %i retrying events offers %j', (events, expected) => {
+  ])('for %i event(s) awaiting a retry offers the actions %j', (events, expected) => {
     const { actions } = rejection({ events }).diagnostic
 
     expect(actions.map(({ action }) => action)).toEqual(expected)

@@ -10,8 +10,8 @@ const judgeRun = (changes: Partial<Evidence>) => judge({ ...good, ...changes })
 const overrideSettlementA = (changes: Partial<SettledEvent>) => [settled('a', changes), good.settled[1]!]
 const [responseA, responseC, responseD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
-describe('the charge oracle (promise 6)', () => {
-  it('allows an uncharged first attempt if its destination may have been in a backoff', () => {
+describe('the chaos check for attempts that count toward maxAttempts (promise 6)', () => {
+  it('allows an uncounted first attempt if its destination may have been in a backoff', () => {
     const afterFailure = (destination: string, triedMs: number | null): number => {
       const failure = response('c', { destination, atMs: 1, kind: 'whole', code: null, besideAccepted: false })
       return judgeRun({ responses: [failure, ...good.responses], settled: overrideSettlementA({ triedMs }) }).figures
@@ -25,13 +25,13 @@ describe('the charge oracle (promise 6)', () => {
 
   it.each<[string, Partial<Evidence>, Record<string, number>, RegExp]>([
     [
-      'an attempt that was charged though its destination accepted nothing else',
+      'a counted attempt if the destination accepted no other event',
       { responses: [response('a', { besideAccepted: false }), responseD] },
       { wronglyCharged: 1 },
       /event a at queue was charged 1 for InternalError, and did not cause it/,
     ],
     [
-      'an attempt that was charged though others were accepted only before a relay claimed it',
+      'a counted attempt if other events were accepted only before the claim',
       {
         responses: [response('a', { atMs: 2500, kind: 'whole', code: null }), accepted('c'), responseD],
         settled: overrideSettlementA({ atMs: 2600, claimedMs: 2400, charged: 1, attempts: 1 }),
@@ -40,7 +40,7 @@ describe('the charge oracle (promise 6)', () => {
       /event a at queue was charged/,
     ],
     [
-      'an attempt that was charged though others were accepted only before the last one',
+      'a counted attempt if other events were accepted only before the previous attempt',
       {
         settled: [
           ...good.settled,
@@ -51,13 +51,13 @@ describe('the charge oracle (promise 6)', () => {
       /event a at queue was charged/,
     ],
     [
-      'an attempt that was charged though only another destination accepted something',
+      'a counted attempt if only another destination accepted events',
       { responses: [responseA, accepted('c', { destination: 'topic' }), responseD] },
       { wronglyCharged: 1 },
       /event a at queue was charged/,
     ],
     [
-      'an attempt that was charged for throttling',
+      'a counted attempt that was throttled',
       {
         settled: overrideSettlementA({ charged: 1, attempts: 1, code: 'RequestThrottled' }),
         responses: [response('a', { code: 'RequestThrottled' }), responseC, responseD],
@@ -66,13 +66,13 @@ describe('the charge oracle (promise 6)', () => {
       /event a at queue was charged/,
     ],
     [
-      'an attempt that was charged though the event was never sent',
+      'a counted attempt if the event was never sent',
       { settled: overrideSettlementA({ failed: true, charged: 1, attempts: 1, code: 'PayloadTooLarge' }) },
       { wronglyCharged: 1 },
       /event a at queue was charged/,
     ],
     [
-      'a charge for a request that had no response',
+      'a counted attempt that got no response',
       {
         settled: [
           ...good.settled,
@@ -83,13 +83,13 @@ describe('the charge oracle (promise 6)', () => {
       /event a at queue was charged 1 for TimeoutError/,
     ],
     [
-      'an attempt that was not charged although its neighbour was accepted',
+      'an uncounted attempt if another event in the batch was accepted',
       { settled: overrideSettlementA({}) },
       { wronglyCharged: 1 },
       /event a at queue was not charged for InternalError, though it caused it/,
     ],
     [
-      'an entry missing beside an accepted one that was not charged',
+      'an uncounted attempt if the response omitted the event but accepted another',
       {
         settled: overrideSettlementA({ code: 'UnknownEntry' }),
         responses: [response('a', { kind: 'missing', code: 'UnknownEntry' }), responseC, responseD],
@@ -98,18 +98,7 @@ describe('the charge oracle (promise 6)', () => {
       /event a at queue was not charged/,
     ],
     [
-      'a charge for a request that had no response',
-      {
-        settled: [
-          ...good.settled,
-          settled('a', { atMs: 3000, claimedMs: 2900, triedMs: 1000, code: 'TimeoutError', charged: 1 }),
-        ],
-      },
-      { wronglyCharged: 1 },
-      /event a at queue was charged 1 for TimeoutError/,
-    ],
-    [
-      'an attempt that was not charged although another event was claimed and delivered since the last one',
+      'an uncounted attempt if another event was claimed and delivered since the previous attempt',
       {
         settled: [
           ...good.settled,
@@ -121,13 +110,13 @@ describe('the charge oracle (promise 6)', () => {
       /event a at queue was not charged for ServiceUnavailable/,
     ],
     [
-      'a refusal for what the event is that was not charged',
+      'an uncounted attempt that was rejected for invalid content',
       { settled: [good.settled[0]!, settled('d', { failed: true, code: 'InvalidMessageContents' })] },
       { wronglyCharged: 1 },
       /event d at queue was not charged/,
     ],
     [
-      'two attempts charged at once',
+      'an attempt that was counted twice',
       { settled: overrideSettlementA({ charged: 2, attempts: 2 }) },
       { wronglyCharged: 1 },
       /event a at queue was charged 2/,
@@ -139,14 +128,14 @@ describe('the charge oracle (promise 6)', () => {
     expect(verdict.figures).toMatchObject(expectedStats)
   })
 
-  it('neither requires nor forbids a charge if either of two responses may have been settled', () => {
+  it('allows either result if the relay may have recorded either of two responses', () => {
     const responses = [...good.responses, response('a', { atMs: 950, besideAccepted: false })]
 
     expect(judgeRun({ responses }).figures.wronglyCharged).toBe(0)
     expect(judgeRun({ responses, settled: overrideSettlementA({}) }).figures.wronglyCharged).toBe(0)
   })
 
-  it('neither requires nor forbids a charge if the relay may not have known that others were accepted', () => {
+  it('allows either result if the relay may not have known that other events were accepted', () => {
     const responses = [response('a', { besideAccepted: false }), accepted('c', { atMs: 950 }), responseD]
 
     for (const charged of [0, 1]) {

@@ -7,10 +7,10 @@ import { LedgerSink } from '../../rigs/ledger/sink.js'
 // oracles.test.ts covers the ledger's exemptions.
 
 it.each([
-  ['keys that overtake each other', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
+  ['reordering across different keys', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
   ['a late duplicate', [0, 1, 2, 3, 0], { lost: 0, outOfOrder: 0, duplicates: 1 }],
-  ['an early first arrival that is repeated in order', [2, 0, 1, 2, 3], { lost: 0, outOfOrder: 1, duplicates: 1 }],
-  ['a loss beside a duplicate', [0, 1, 1, 2], { lost: 1, outOfOrder: 0, duplicates: 1 }],
+  ['an out-of-order event that is redelivered in order', [2, 0, 1, 2, 3], { lost: 0, outOfOrder: 1, duplicates: 1 }],
+  ['one lost and one duplicated event', [0, 1, 1, 2], { lost: 1, outOfOrder: 0, duplicates: 1 }],
 ])('the ledger accounts for %s, from recorded arrivals and from the SQS sink', async (_, numbers, expected) => {
   const arrivals = new Arrivals()
   for (const number of numbers) {
@@ -35,11 +35,11 @@ it.each([
 })
 
 it.each([
-  ['no excuse', {}, [], 1],
-  ['an excuse that began in time', {}, [{ fromMs: 500, toMs: 2500 }], 0],
-  ['an excuse that began when it was late already', {}, [{ fromMs: 1500, toMs: 2500 }], 1],
-  ['a stall of the machine', { uncounted: [{ fromMs: 0, toMs: 2500 }] }, [], 0],
-])('the ledger checks a 3 s wait against a 1 s limit, given %s', (_, options, excuses, waitedTooLong) => {
+  ['reports a 3 s wait without an exemption', {}, [], 1],
+  ['allows a 3 s wait if an exemption began within the limit', {}, [{ fromMs: 500, toMs: 2500 }], 0],
+  ['reports a 3 s wait if its exemption began after the limit', {}, [{ fromMs: 1500, toMs: 2500 }], 1],
+  ['allows a 3 s wait if the machine stalled', { uncounted: [{ fromMs: 0, toMs: 2500 }] }, [], 0],
+])('with a 1 s limit, the delivery ledger %s', (_, options, excuses, waitedTooLong) => {
   const arrival = { rank: 0, firstMs: 3000, lastMs: 3000, count: 1 }
   const entry = {
     id: '1',

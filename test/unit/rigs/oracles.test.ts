@@ -18,7 +18,7 @@ const without = <Value>(map: ReadonlyMap<string, Value>, id: string) => new Map(
 const overrideSettlementA = (changes: Partial<SettledEvent>) => [settled('a', changes), good.settled[1]!]
 const [responseA, responseC, responseD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
-describe('the oracles of the chaos rig', () => {
+describe('the checks after a chaos run', () => {
   it('report statistics and no violations for a valid run', () => {
     expect(judge(good)).toEqual({
       violations: [],
@@ -60,7 +60,7 @@ describe('the oracles of the chaos rig', () => {
   it.each<[string, Partial<Evidence>, Record<string, number>, RegExp]>([
     ['a run that committed nothing', { committed: [] }, { committed: 0 }, /nothing was committed/],
     [
-      'an event that reached one of its destinations, and not the other',
+      'an event that reached only one of its two destinations',
       {
         delivered: without(good.delivered, 'c at topic'),
         recorded: without(good.recorded, 'c at topic'),
@@ -71,31 +71,31 @@ describe('the oracles of the chaos rig', () => {
       /lost: event c at topic never arrived/,
     ],
     [
-      'an event that is in no queue',
+      'a committed event that never arrived',
       { committed: [...good.committed, committed('e', 5, { destination: 'nowhere' })] },
       { lost: 1 },
       /lost: event e at nowhere/,
     ],
     [
-      'an event that is recorded as delivered and never came, though it failed later',
+      'a failed event that is recorded as delivered but never arrived',
       { recorded: new Map([...good.recorded, ['d at queue', 1]]) },
       {},
       /event d at queue is recorded as delivered 1 times/,
     ],
     [
-      'a replay that is recorded as delivered and never came',
+      'a replay that is recorded as delivered but never arrived',
       { recorded: new Map([...good.recorded, ['b at queue', 2]]) },
       {},
       /event b at queue is recorded as delivered 2 times/,
     ],
     [
-      'a first delivery before that of an event of its key committed earlier',
+      'an event that arrived before an earlier event with the same key',
       { delivered: new Map([...good.delivered, ['b at queue', { firstSentMs: 1999, messages: 1 }]]) },
       { outOfOrder: 1 },
       /order: event b of key k at queue arrived before the earlier event a/,
     ],
     [
-      'an order that was lost within a transaction',
+      'events from one transaction that arrived out of order',
       {
         committed: [
           committed('a', 2, { committedUs: 1000 }),
@@ -109,20 +109,20 @@ describe('the oracles of the chaos rig', () => {
     ],
     ...(['ready', 'waiting', 'parked', 'blocking', 'leased', 'inNoState', 'inTwoStates'] as const).map(
       (state): [string, Partial<Evidence>, Record<string, number>, RegExp] => [
-        `what is left ${state}`,
+        `events that are stuck at the end (${state})`,
         { left: { ...good.left, [state]: 3 } },
         { stuck: 3 },
         new RegExp(`stuck: 3 ${state}`),
       ],
     ),
     [
-      'a run in which nothing was charged',
+      'a run in which no attempt counted toward maxAttempts',
       { settled: [], responses: [], failed: new Set(), abandoned: new Set(['d at queue']) },
       { charged: 0 },
       /no attempt was charged/,
     ],
     [
-      'a delivery of what was rolled back',
+      'the delivery of a rolled-back event',
       {
         delivered: new Map([...good.delivered, ['x at queue', { firstSentMs: 1, messages: 1 }]]),
         messages: [...good.messages, queued('x at queue ')],
@@ -132,55 +132,55 @@ describe('the oracles of the chaos rig', () => {
       /rolled back, but seen: event x/,
     ],
     [
-      'a commit that the writer was told of and that is not there',
+      'an event that is missing after a confirmed commit',
       { results: { ...good.results, committed: new Set(['a', 'y']) } },
       {},
       /told that event y is committed; it is not/,
     ],
     [
-      'a commit that the writer was told did not happen',
+      'a committed event that was reported as rolled back',
       { results: { ...good.results, rolledBack: new Set(['a']) } },
       {},
       /told that event a is not committed; it is/,
     ],
     [
-      'an effect that happened twice',
+      'an event that was processed twice',
       { applied: new Map([...good.applied, ['a at queue ', 2]]) },
       {},
       /event a at queue {2}took effect 2 times/,
     ],
     [
-      'an effect that did not happen',
+      'a delivered event that was never processed',
       { applied: without(good.applied, 'c at topic ') },
       {},
       /event c at topic {2}took effect 0 times/,
     ],
     [
-      'a replay that did not have its effect again',
+      'a replay that was not processed again',
       { applied: without(good.applied, 'a at queue r1') },
       {},
       /event a at queue r1 took effect 0 times/,
     ],
     [
-      'an effect without a delivery',
+      'an event that was processed without being delivered',
       { applied: new Map([...good.applied, ['d at queue ', 1]]) },
       {},
       /event d at queue {2}took effect without a delivery/,
     ],
     [
-      'an event that gave up too early',
+      'an event that failed before reaching maxAttempts',
       { settled: overrideSettlementA({ failed: true, charged: 1, attempts: 3 }) },
       {},
       /failed without a reason: event a at queue, InternalError, 3 attempts/,
     ],
     [
-      'an event that failed because relays ended with it',
+      'an event that failed with CrashedRelays',
       { settled: overrideSettlementA({ failed: true, code: 'CrashedRelays' }), responses: [responseC, responseD] },
       {},
       /failed without a reason: event a at queue, CrashedRelays, 0 attempts/,
     ],
     [
-      'an event that failed, and nobody settled it so',
+      'a failed event that no relay marked as failed',
       { settled: [good.settled[0]!] },
       {},
       /failed, and nobody failed it: event d at queue/,
@@ -192,7 +192,7 @@ describe('the oracles of the chaos rig', () => {
       /gauge FailedEvents is 2, the tables say 1/,
     ],
     [
-      'a metric above what happened',
+      'a metric that overcounts',
       { counts: [{ name: 'DeliveryLatency', counted: 4, happened: 3 }] },
       {},
       /metric DeliveryLatency adds up to 4, but it happened 3 times/,
@@ -204,19 +204,24 @@ describe('the oracles of the chaos rig', () => {
       /operator: release failed: SqlError: syntax error/,
     ],
     [
-      'an action that leaves its prepared event alone',
+      'an operator action that does not change its target event',
       { probes: [buildAction('send')] },
       {},
       /send changed 0 events, not 1/,
     ],
     [
-      'an action that changes more than its event',
+      'an operator action that changes more than its target event',
       { probes: [buildAction('discard', { events: 2 })] },
       {},
       /discard changed 2 events/,
     ],
     ['a relay process that crashes', { crashes: ['process-1 ended by itself'] }, {}, /ended by itself/],
-    ['a run in which no batch held two messages of a key', { keyBatches: 0 }, { keyBatches: 0 }, /no batch held two/],
+    [
+      'a run in which no batch had two messages with the same key',
+      { keyBatches: 0 },
+      { keyBatches: 0 },
+      /no batch held two/,
+    ],
     ['a run without a dead letter', { deadLetters: 0 }, { deadLetters: 0 }, /no consumer met this fault: dead letter/],
     [
       'a run in which no consumer died',
@@ -238,14 +243,11 @@ describe('the oracles of the chaos rig', () => {
       { committed: [committed('a', 1), committed('b', 2, { scheduled: true }), ...good.committed.slice(2)] },
     ],
     ['of an event without a key', { committed: good.committed.map((event) => ({ ...event, key: null })) }],
+    ['of a rerouted event', { committed: [committed('a', 1, { rerouted: true }), ...good.committed.slice(1)] }],
+    ['after an operator removed the earlier event', { abandoned: new Set(['a at queue']) }],
+    ['after an operator released the earlier event', { released: new Set(['a']) }],
     [
-      'of an event that an operator sent there',
-      { committed: [committed('a', 1, { rerouted: true }), ...good.committed.slice(1)] },
-    ],
-    ['after an operator removed the earlier one', { abandoned: new Set(['a at queue']) }],
-    ['after an operator released the earlier one', { released: new Set(['a']) }],
-    [
-      'after one failed whose route skips it',
+      'after an event failed on a route that skips failures',
       {
         committed: [committed('a', 1, { skips: true }), ...good.committed.slice(1)],
         settled: overrideSettlementA({ failed: true, charged: 1, attempts: 4 }),
@@ -259,16 +261,16 @@ describe('the oracles of the chaos rig', () => {
 
   // Each message is written as its event ID and key, followed by ! if it was dead-lettered.
   it.each([
-    ['effects in the order of the queue', 'ak bk ck', 'a b c', []],
-    ['an effect that overtakes', 'ak bk ck', 'a c b', ['c']],
-    ['effects of different keys', 'ak bl ck', 'b a c', []],
-    ['a dead letter that takes effect last', 'ak! bk ck', 'b c a', []],
-    ['an effect that overtakes behind a dead letter', 'ak! bk ck', 'c b a', ['c']],
-    ['an effect that overtakes across a dead letter', 'ak bk! ck', 'c a b', ['c']],
-    ['a late duplicate', 'ak bk ak ck', 'a b c', []],
-    ['an overtaken event whose duplicate is a dead letter', 'ak bk ak! ck', 'b a c', ['b']],
-    ['a dead letter whose duplicate has its effect', 'ak! bk ak ck', 'b a c', []],
-  ])('check the order at a FIFO consumer for %s', (_, queue, effects, overtaking) => {
+    ['accept messages processed in queue order', 'ak bk ck', 'a b c', []],
+    ['report a message processed out of order', 'ak bk ck', 'a c b', ['c']],
+    ['accept reordering across different keys', 'ak bl ck', 'b a c', []],
+    ['accept a dead-lettered message that is processed last', 'ak! bk ck', 'b c a', []],
+    ['report reordering of two messages that follow a dead-lettered message', 'ak! bk ck', 'c b a', ['c']],
+    ['report reordering of two messages separated by a dead-lettered message', 'ak bk! ck', 'c a b', ['c']],
+    ['accept a late duplicate', 'ak bk ak ck', 'a b c', []],
+    ['report an overtaken message if only its duplicate was dead-lettered', 'ak bk ak! ck', 'b a c', ['b']],
+    ["accept late processing of a dead-lettered message's duplicate", 'ak! bk ak ck', 'b a c', []],
+  ])('%s at a FIFO consumer', (_, queue, effects, overtaking) => {
     const messages = queue.split(' ').map((message, sequenceNumber) => ({
       effect: `${message[0]} at queue `,
       fifo: { group: message[1]!, sequenceNumber },
@@ -317,7 +319,7 @@ describe('the oracles of the chaos rig', () => {
 
   it.each<[string, Partial<SettledEvent>, Partial<EventResponse>]>([
     ['it can never be sent', { code: 'PayloadTooLarge' }, {}],
-    ['it was refused for itself', { code: 'MalformedDetail', charged: 1, attempts: 1 }, { code: 'MalformedDetail' }],
+    ['its content was rejected', { code: 'MalformedDetail', charged: 1, attempts: 1 }, { code: 'MalformedDetail' }],
     ['its attempts are used up', { charged: 1, attempts: 4 }, {}],
   ])('accept that an event failed because %s', (_, failure, rejection) => {
     const failing = settled('d', { failed: true, ...failure })

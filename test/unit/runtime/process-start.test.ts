@@ -88,10 +88,10 @@ it('a process keeps running while Secrets Manager throttles it', async () => {
 })
 
 it.each([
-  [new URL('postgres://relay:hunter2@localhost/shop'), 'a URL object'],
-  [{ password: 'hunter2' }, 'an object'],
-  [null, 'null'],
-])('a non-string databaseUrl is rejected without quoting its value (%#)', async (value, kind) => {
+  ['a URL object', new URL('postgres://relay:hunter2@localhost/shop'), 'a URL object'],
+  ['a plain object', { password: 'hunter2' }, 'an object'],
+  ['null', null, 'null'],
+])('a databaseUrl that is %s is rejected without quoting its value', async (_, value, kind) => {
   await expect(start({ databaseUrl: value as never })).rejects.toMatchObject({
     name: 'ConfigurationError',
     message: `databaseUrl is ${kind}; allowed: a string that starts with postgres:// or mysql://`,

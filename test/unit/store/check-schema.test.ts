@@ -10,14 +10,11 @@ const getReason = (check: ReturnType<typeof checkSchema>) => (check.ok ? null : 
 
 describe('the schema check of a compatible outbox', () => {
   test.each([
-    ['its own schema', meta],
-    ['an outbox that nobody serves yet', { ...meta, installation: null }],
-    ['a later schema that admits it', { ...meta, schemaVersion: schemaVersion + 7 }],
-    ['a schema that asks for exactly this release', { ...meta, minRelayVersion: '0.10.2' }],
-    [
-      'a schema that asks for a release with a smaller number, however it sorts as text',
-      { ...meta, minRelayVersion: '0.9.11' },
-    ],
+    ['the current schema version', meta],
+    ['an outbox that has no installation yet', { ...meta, installation: null }],
+    ['a newer schema that still supports this release', { ...meta, schemaVersion: schemaVersion + 7 }],
+    ['a schema whose minimum relay version is this release', { ...meta, minRelayVersion: '0.10.2' }],
+    ['a lower minimum relay version that sorts higher as text', { ...meta, minRelayVersion: '0.9.11' }],
   ])('accepts %s', (_, storedMeta) => {
     expect(checkSchema(storedMeta, expectation)).toEqual({ ok: true })
   })
@@ -34,7 +31,7 @@ describe('the schema check of a compatible outbox', () => {
 describe('the schema check of an incompatible outbox', () => {
   test.each([
     [
-      'no outbox',
+      'a schema without an outbox',
       null,
       'schema "public" has no outbox: run the migration (on Lambda, invoke the migrate function; for a relay process, run npx --no-install aurora-outbox-relay migrate --config <file>)',
     ],
@@ -44,7 +41,7 @@ describe('the schema check of an incompatible outbox', () => {
       'the outbox in schema "public" is too new: it needs relay 0.10.3 or later, but this is 0.10.2; deploy the newer release',
     ],
     [
-      'an outbox that is too new by its first number',
+      'an outbox that requires a newer major version',
       { ...meta, minRelayVersion: '1.0.0' },
       'the outbox in schema "public" is too new: it needs relay 1.0.0 or later, but this is 0.10.2; deploy the newer release',
     ],
@@ -54,7 +51,7 @@ describe('the schema check of an incompatible outbox', () => {
       `the outbox in schema "public" has schema version 2, but this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
     ],
     [
-      'the outbox of another installation, naming both',
+      "another installation's outbox",
       { ...meta, installation: 'billing' },
       'the outbox in schema "public" is served by installation "billing", so "orders" must not deliver from it. ' +
         'If this database is a copy, follow docs/reference/restore.md, which first discards its pending events. ' +

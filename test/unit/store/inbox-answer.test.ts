@@ -9,26 +9,28 @@ describe.each(['postgres', 'mysql'] as const)("the inbox's results on %s", (engi
   const respondWith = (rows: unknown[]) => () => Promise.resolve(rows as SqlRow[])
   const insert = (rows: unknown[]) => store.insert(respondWith(rows), record, { canMarkCall: true })
 
-  test.each([Number, BigInt, String, (digit: string) => Buffer.from(digit)])(
-    "are parsed regardless of the driver's numeric type (%#)",
-    async (convert) => {
-      expect(await insert([{ recorded: convert('1'), markable: convert('1'), session: convert('7') }])).toEqual({
-        isNew: true,
-        sessionId: '7',
-      })
-      expect(await insert([{ recorded: convert('0'), markable: convert('1') }])).toEqual({
-        isNew: false,
-        sessionId: undefined,
-      })
-    },
-  )
+  test.each([
+    ['numbers', Number],
+    ['bigints', BigInt],
+    ['strings', String],
+    ['buffers', (digit: string) => Buffer.from(digit)],
+  ])('are parsed if the driver returns integers as %s', async (_, convert) => {
+    expect(await insert([{ recorded: convert('1'), markable: convert('1'), session: convert('7') }])).toEqual({
+      isNew: true,
+      sessionId: '7',
+    })
+    expect(await insert([{ recorded: convert('0'), markable: convert('1') }])).toEqual({
+      isNew: false,
+      sessionId: undefined,
+    })
+  })
 
   test.each<[string, unknown[]]>([
     ['rows as arrays', [[0, 1]]],
     ['nested tables', [{ '': { recorded: 0, markable: 1 } }]],
     ['renamed columns', [{ RECORDED: 0, MARKABLE: 1 }]],
     ['a null', [{ recorded: null, markable: 1 }]],
-    ['an empty text', [{ recorded: '', markable: 1 }]],
+    ['an empty string', [{ recorded: '', markable: 1 }]],
     ['a second row', [{ recorded: 0, markable: 1 }, {}]],
   ])('are rejected if they have an unexpected shape: %s', async (_shape, rows) => {
     const unreadable = 'the inbox cannot read the query result'

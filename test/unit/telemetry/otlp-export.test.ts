@@ -17,30 +17,86 @@ import { startWebhookEndpoint } from '../../support/destinations/webhook-endpoin
 
 afterEach(() => vi.unstubAllEnvs())
 
-describe('the standard variables', () => {
+describe('the OpenTelemetry environment variables', () => {
   const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: 'https://collector/otlp/' }
   const url = 'https://collector/otlp/v1/traces'
 
-  it.each<[Environment, string | undefined, ...string[]]>([
-    [{}, undefined],
-    [{ OTEL_SERVICE_NAME: 'relay', OTEL_EXPORTER_OTLP_ENDPOINT: '', OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, undefined],
-    [endpoint, url],
-    [{ ...endpoint, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'https://traces/own' }, 'https://traces/own'],
-    [{ OTEL_TRACES_EXPORTER: 'otlp' }, 'http://localhost:4318/v1/traces'],
-    [{ ...endpoint, OTEL_SDK_DISABLED: 'TRUE' }, undefined],
-    [{ ...endpoint, OTEL_SDK_DISABLED: 'false', OTEL_TRACES_SAMPLER: 'parentbased_traceidratio' }, url],
-    [{ ...endpoint, OTEL_TRACES_EXPORTER: 'none' }, undefined],
-    [{ ...endpoint, OTEL_TRACES_SAMPLER: 'always_off' }, undefined],
-    [{ ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc', OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: 'http/json' }, url],
-    [{ ...endpoint, OTEL_TRACES_EXPORTER: 'zipkin' }, undefined, 'OTEL_TRACES_EXPORTER'],
-    [{ ...endpoint, OTEL_TRACES_EXPORTER: 'console, otlp' }, url, 'OTEL_TRACES_EXPORTER'],
-    [{ ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, undefined, 'OTEL_EXPORTER_OTLP_PROTOCOL'],
-    [{ OTEL_EXPORTER_OTLP_ENDPOINT: 'secret@collector:4318' }, undefined, 'OTEL_EXPORTER_OTLP_ENDPOINT'],
-    [{ ...endpoint, OTEL_EXPORTER_OTLP_CLIENT_KEY: '-----BEGIN secret' }, undefined, 'OTEL_EXPORTER_OTLP_CLIENT_KEY'],
-    [{ ...endpoint, OTEL_EXPORTER_OTLP_HEADERS: 'Authorization: secret' }, url, 'OTEL_EXPORTER_OTLP_HEADERS'],
-    [{ ...endpoint, OTEL_TRACES_SAMPLER: 'traceidratio' }, url, 'OTEL_TRACES_SAMPLER'],
-    [{ ...endpoint, OTEL_BSP_MAX_QUEUE_SIZE: '1' }, url, 'OTEL_BSP_MAX_QUEUE_SIZE'],
-  ])('%j exports to %s', (environment, expected, ...ignored) => {
+  it.each<[string, Environment, string | undefined, ...string[]]>([
+    ['disable exporting if none is set', {}, undefined],
+    [
+      'disable exporting if the endpoint is empty',
+      { OTEL_SERVICE_NAME: 'relay', OTEL_EXPORTER_OTLP_ENDPOINT: '', OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' },
+      undefined,
+    ],
+    ['append /v1/traces to the general endpoint', endpoint, url],
+    [
+      'prefer the traces endpoint to the general endpoint',
+      { ...endpoint, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'https://traces/own' },
+      'https://traces/own',
+    ],
+    ['default to localhost for the otlp exporter', { OTEL_TRACES_EXPORTER: 'otlp' }, 'http://localhost:4318/v1/traces'],
+    ['disable exporting if the SDK is disabled', { ...endpoint, OTEL_SDK_DISABLED: 'TRUE' }, undefined],
+    [
+      'accept a parent-based sampler',
+      { ...endpoint, OTEL_SDK_DISABLED: 'false', OTEL_TRACES_SAMPLER: 'parentbased_traceidratio' },
+      url,
+    ],
+    ['disable exporting if the exporter is "none"', { ...endpoint, OTEL_TRACES_EXPORTER: 'none' }, undefined],
+    ['disable exporting if the sampler is "always_off"', { ...endpoint, OTEL_TRACES_SAMPLER: 'always_off' }, undefined],
+    [
+      'prefer the traces protocol to the general protocol',
+      { ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc', OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: 'http/json' },
+      url,
+    ],
+    [
+      'disable exporting with a warning for the zipkin exporter',
+      { ...endpoint, OTEL_TRACES_EXPORTER: 'zipkin' },
+      undefined,
+      'OTEL_TRACES_EXPORTER',
+    ],
+    [
+      'ignore an additional console exporter with a warning',
+      { ...endpoint, OTEL_TRACES_EXPORTER: 'console, otlp' },
+      url,
+      'OTEL_TRACES_EXPORTER',
+    ],
+    [
+      'disable exporting with a warning for gRPC',
+      { ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' },
+      undefined,
+      'OTEL_EXPORTER_OTLP_PROTOCOL',
+    ],
+    [
+      'disable exporting with a warning for an invalid endpoint',
+      { OTEL_EXPORTER_OTLP_ENDPOINT: 'secret@collector:4318' },
+      undefined,
+      'OTEL_EXPORTER_OTLP_ENDPOINT',
+    ],
+    [
+      'disable exporting with a warning if the client key is not a file',
+      { ...endpoint, OTEL_EXPORTER_OTLP_CLIENT_KEY: '-----BEGIN secret' },
+      undefined,
+      'OTEL_EXPORTER_OTLP_CLIENT_KEY',
+    ],
+    [
+      'ignore malformed headers with a warning',
+      { ...endpoint, OTEL_EXPORTER_OTLP_HEADERS: 'Authorization: secret' },
+      url,
+      'OTEL_EXPORTER_OTLP_HEADERS',
+    ],
+    [
+      'ignore an unsupported sampler with a warning',
+      { ...endpoint, OTEL_TRACES_SAMPLER: 'traceidratio' },
+      url,
+      'OTEL_TRACES_SAMPLER',
+    ],
+    [
+      'ignore the queue size with a warning',
+      { ...endpoint, OTEL_BSP_MAX_QUEUE_SIZE: '1' },
+      url,
+      'OTEL_BSP_MAX_QUEUE_SIZE',
+    ],
+  ])('%s', (_, environment, expected, ...ignored) => {
     const logged = new Map<string, string>()
 
     expect(readOtlpSettings(environment, (name, reason) => logged.set(name, reason))?.url).toBe(expected)
@@ -54,7 +110,7 @@ const settings = {
   destinations: { hook: { type: 'webhook', url: 'https://localhost' } },
 } as const
 
-it('without a variable or an SDK, a pass has no observer', async () => {
+it('tracing is disabled without OpenTelemetry variables or a registered SDK', async () => {
   expect(await new RelayTracing(settings, new RecordingTelemetry(), new TestClock()).observer()).toBeUndefined()
 })
 

@@ -112,21 +112,27 @@ it('only an event with a valid, sampled context has a span', async () => {
 })
 
 it.each([
-  [{ type: 'sns', topicArn: 'arn:aws:sns:eu-west-1:111122223333:news' }, 'aws.sns send news'],
+  ['SNS', { type: 'sns', topicArn: 'arn:aws:sns:eu-west-1:111122223333:news' }, 'aws.sns send news'],
   [
+    'a classic EventBridge bus',
     { type: 'eventbridge', eventBusName: 'arn:aws:events:eu-west-1:111122223333:event-bus/shop' },
     'aws.eventbridge send shop',
   ],
   [
+    'a Custom Event Bus',
     { type: 'eventbridgev2', eventBusArn: 'arn:aws:events:eu-west-1:1:event-busv2/shop/id' },
     'aws.eventbridge send shop',
   ],
-  [{ type: 'kafka', bootstrapServers: 'a:9092', topic: 'orders.v1' }, 'kafka send orders.v1'],
-  [{ type: 'debezium', topic: 'orders.v1' }, 'debezium send orders.v1'],
-  [{ type: 'rabbitmq', url: 'amqps://broker/shop', exchange: 'shop/events' }, 'rabbitmq send shop/events'],
-  [{ type: 'rabbitmq', url: 'amqps://broker/shop', exchange: '' }, 'rabbitmq send q'],
-  [{ type: 'webhook', url: 'https://example.com/token' }, 'webhook send q'],
-])('a span identifies the messaging system and destination for %j', async (destination, expected) => {
+  ['Kafka', { type: 'kafka', bootstrapServers: 'a:9092', topic: 'orders.v1' }, 'kafka send orders.v1'],
+  ['Debezium', { type: 'debezium', topic: 'orders.v1' }, 'debezium send orders.v1'],
+  [
+    'a named RabbitMQ exchange',
+    { type: 'rabbitmq', url: 'amqps://broker/shop', exchange: 'shop/events' },
+    'rabbitmq send shop/events',
+  ],
+  ['the default RabbitMQ exchange', { type: 'rabbitmq', url: 'amqps://broker/shop', exchange: '' }, 'rabbitmq send q'],
+  ['a webhook', { type: 'webhook', url: 'https://example.com/token' }, 'webhook send q'],
+])('a span identifies the messaging system and destination for %s', async (_, destination, expected) => {
   const { spans } = registerSdk()
   const { claim, settle } = await setUpTracing(undefined, destination)
 
