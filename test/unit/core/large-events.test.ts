@@ -188,7 +188,7 @@ describe('the concurrency limit for large events', () => {
     { host: 'process', type: 'queues', sends: 30 },
   ] as const)('allows $sends concurrent 100 kB requests to $type ($host)', async ({ host, type, sends }) => {
     const events = buildLargeEvents('a', 1, { payloadBytes: 100_000 })
-    const queues = times(30, () => ({ events, isOftenSlow: type === 'webhooks' }))
+    const queues = times(30, () => ({ events, requestMs: 250, isOftenSlow: type === 'webhooks' }))
     const { acceptedAt, peak } = start(host, queues)
 
     const acceptedCounts = await acceptedAt(1000)
@@ -207,6 +207,28 @@ describe('the concurrency limit for large events', () => {
     await acceptedAt(3000)
 
     expect(peak.sends).toBe(sends)
+  })
+
+  it('keeps a quick queue at its full rate while slow queues fill the request limit', async () => {
+    const size = { payloadBytes: 50_000 }
+    const slowQueues = times(12, () => ({ events: buildLargeEvents('slow', 20, size), requestMs: 1500 }))
+    const { acceptedAt } = start('Lambda', [{ events: buildLargeEvents('quick', 80, size) }, ...slowQueues])
+
+    // Ten rounds of eight events take 80 ms each, including the read.
+    const [acceptedByQuickQueue] = await acceptedAt(1000)
+
+    expect(acceptedByQuickQueue).toBe(80)
+  })
+
+  it('keeps sending to a slower queue while quick queues have more than ten requests in flight', async () => {
+    const size = { payloadBytes: 50_000 }
+    const slowerQueue = { events: buildLargeEvents('slower', 8, size), requestMs: 300, dueAtMs: 200 }
+    const quickQueues = times(3, (index) => ({ events: buildLargeEvents(`quick${index}`, 200, size) }))
+    const { acceptedAt } = start('Lambda', [slowerQueue, ...quickQueues])
+
+    const [acceptedBySlowerQueue] = await acceptedAt(1500)
+
+    expect(acceptedBySlowerQueue).toBe(8)
   })
 
   it('lets a hanging destination delay a healthy one only once, by two seconds', async () => {
