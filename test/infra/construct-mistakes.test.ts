@@ -156,7 +156,7 @@ describe("the construct's props in plain JavaScript", () => {
     ],
     [
       'a webhook URL instead of a destination',
-      { destinations: { partner: 'https://example.com/hooks/token' } },
+      { destinations: { partner: 'https://example.com/hooks/hush' } },
       'destinations.partner must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<ARN>"). Received: a string',
     ],
     [
@@ -174,6 +174,7 @@ describe("the construct's props in plain JavaScript", () => {
 
     expect(construct).toThrow(ConfigurationError)
     expect(construct).toThrow(message)
+    expect(construct).not.toThrow('hush')
   })
 
   it('OutboxDestination.queue rejects an unknown format', () => {
