@@ -69,7 +69,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/kept-connections.ts',
     find: 'maxTransactions: Infinity',
     replace: 'maxTransactions: 1',
-    killers: [{ file: OUTAGE_TESTS, test: 'blames the database on every invocation' }],
+    killers: [{ file: OUTAGE_TESTS, test: 'reports a database timeout on every invocation' }],
   },
   {
     name: 'overlap-on-one-connection',

@@ -34,6 +34,6 @@ export const mutantsOfKafka: readonly Mutant[] = [
     file: 'src/destinations/kafka/publish.ts',
     find: 'isPartitionError(result.code, partition)',
     replace: 'false',
-    killers: [{ file: CLUSTER, test: 'stops the destination only' }],
+    killers: [{ file: CLUSTER, test: 'a failing Kafka partition' }],
   },
 ]

@@ -22,23 +22,23 @@ function reuseMutant(name: string, test: string, twin: Partial<Mutant['mysql']> 
 }
 
 /** MySQL selects an action's events twice, so mutating the first selection only affects the dry run. */
-const DRY_RUN = rule('the dry run, the result and the audit log of an action agree')
+const DRY_RUN = rule('dry run, result and audit log report the same count')
 const MYSQL_OPERATIONS = 'src/store/mysql/operations.ts'
 
 /** Each rule of test/rigs/model/rules.ts has a mutant here, in the same order. */
 export const mutantsOfTheModel: readonly Mutant[] = [
-  reuseMutant('wake-nobody', 'every event is delivered in the end'),
-  reuseMutant('pass-an-earlier-event-of-the-key', 'no event is claimed before an earlier one of its key'),
-  reuseMutant('reroute-past-an-event-in-flight', 'a reroute leaves no earlier event of a key behind', {
+  reuseMutant('wake-nobody', 'every event is eventually delivered'),
+  reuseMutant('pass-an-earlier-event-of-the-key', 'no event is claimed before an earlier event'),
+  reuseMutant('reroute-past-an-event-in-flight', 'a bulk reroute never moves an event without', {
     killers: DRY_RUN,
   }),
-  reuseMutant('claim-what-is-leased', 'no two relays hold an event'),
-  reuseMutant('settle-without-the-lease', 'a relay that lost its lease changes nothing'),
-  reuseMutant('forget-what-an-act-did', 'a repeated call has the same answer'),
-  reuseMutant('charge-is-not-recorded', 'an attempt is charged only if'),
-  reuseMutant('retry-without-delay', 'no event is claimed before its time'),
-  reuseMutant('cleanup-without-the-undelivered-check', 'cleanup removes what is past its retention'),
-  reuseMutant('act-on-what-a-relay-holds', 'an action leaves events in flight alone', {
+  reuseMutant('claim-what-is-leased', 'an event is never leased to two relays'),
+  reuseMutant('settle-without-the-lease', 'a relay that lost its lease'),
+  reuseMutant('forget-what-an-act-did', 'a repeated database call returns the same result'),
+  reuseMutant('charge-is-not-recorded', 'an attempt counts toward maxAttempts only if'),
+  reuseMutant('retry-without-delay', 'no event is claimed before it is due'),
+  reuseMutant('cleanup-without-the-undelivered-check', 'cleanup removes exactly the events'),
+  reuseMutant('act-on-what-a-relay-holds', 'an operator action never changes in-flight events', {
     file: MYSQL_OPERATIONS,
     find: 'l.seq = s.seq',
     replace: 'FALSE',
@@ -55,7 +55,7 @@ export const mutantsOfTheModel: readonly Mutant[] = [
       find: "'NOT s.acknowledged'",
       replace: "'NOT s.acknowledged AND s.failed_at IS NOT NULL'",
     },
-    killers: rule('an action fills its batch'),
+    killers: rule('an operator action changes only eligible events'),
   },
   {
     name: 'dry-run-without-its-limit',
@@ -65,7 +65,7 @@ export const mutantsOfTheModel: readonly Mutant[] = [
     replace: 'undefined',
     killers: DRY_RUN,
   },
-  reuseMutant('replay-without-an-order', 'a replay takes each event once'),
+  reuseMutant('replay-without-an-order', 'a replay queues each event once'),
   {
     name: 'replay-a-discard-twice',
     breaks: 'a replay to another destination includes an event whose discard was already undone',
@@ -73,9 +73,9 @@ export const mutantsOfTheModel: readonly Mutant[] = [
     find: 'WHERE requeued.event_id = r.event_id',
     replace: 'WHERE false',
     mysql: { file: MYSQL_OPERATIONS, find: '${isNotQueuedAgain}', replace: 'TRUE' },
-    killers: rule('a replay takes each event once'),
+    killers: rule('a replay queues each event once'),
   },
-  reuseMutant('route-a-replay-without-its-mark', 'a replayed event keeps its mark'),
+  reuseMutant('route-a-replay-without-its-mark', 'a replayed event keeps its replay ID'),
   {
     name: 'acknowledged-events-are-due',
     breaks: 'the backlog counts an acknowledged event twice',
@@ -87,10 +87,10 @@ export const mutantsOfTheModel: readonly Mutant[] = [
       find: ' AND NOT q.acknowledged, 1, NULL)) AS due',
       replace: ', 1, NULL)) AS due',
     },
-    killers: rule('the backlog counts what the model has'),
+    killers: rule('the backlog counts match the model'),
   },
   reuseMutant('failure-is-an-end', 'the status view agrees with the model'),
-  reuseMutant('settle-ends-a-pause', 'a paused destination gets no request'),
+  reuseMutant('settle-ends-a-pause', 'no event is claimed for a paused destination'),
   {
     name: 'erase-a-blocker-first',
     breaks: 'an erasure unblocks an event that belongs to the person being erased',
@@ -102,7 +102,7 @@ export const mutantsOfTheModel: readonly Mutant[] = [
       find: 'CALL spare_blockers(v_ids, p_ids, p_last_blockers);',
       replace: '',
     },
-    killers: rule('an erasure never causes a request'),
+    killers: rule('an erasure never unblocks'),
   },
-  reuseMutant('erase-in-flight', 'an erasure removes all of its events and no other'),
+  reuseMutant('erase-in-flight', 'an erasure deletes exactly the matching events'),
 ]

@@ -42,7 +42,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('wake'),
     find: 'WHERE destination.floor_next_at > woken.due_at',
     replace: 'WHERE FALSE',
-    killers: [{ file: FLOORS, test: 'as soon as it is the head' }],
+    killers: [{ file: FLOORS, test: 'as soon as it is first in its key' }],
   },
   {
     name: 'mysql-any-event-is-a-head-above-the-floor',

@@ -81,6 +81,6 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: 'src/store/mysql/queue-counter.ts',
     find: '/*+ INDEX(receipts receipts_at) */',
     replace: '',
-    killers: [{ file: 'test/db/growth.slow.test.ts', test: 'stays within its read limits at' }],
+    killers: [{ file: 'test/db/growth.slow.test.ts', test: 'checking the schema of an outbox' }],
   },
 ]

@@ -25,7 +25,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: PROOFS,
     find: 'mightUseSavepoints(sql)',
     replace: '/savepoint/i.test(sql)',
-    killers: example('a lost commit is not repeated if a procedure has undone the event'),
+    killers: example('if a procedure rolled back its event'),
   },
   {
     name: 'check-the-last-proof-for-an-abort',
