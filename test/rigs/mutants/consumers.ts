@@ -75,7 +75,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     name: 'overlap-on-one-connection',
     breaks: 'transactions on a single Drizzle connection commit or roll back each other',
     file: 'src/client/drivers/single-connection.ts',
-    find: 'queues.set(connection, mainQueue)',
+    find: 'queues.set(scope, mainQueue)',
     replace: '',
     killers: [{ file: 'test/db/inbox-single-connection.test.ts', test: 'rolls back only the failed event' }],
   },
