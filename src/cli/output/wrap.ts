@@ -18,7 +18,7 @@ const OUTBOX_COMMAND = String.raw`\boutbox [a-z]+(?: [a-z][\w-]*(?= --))?${ARGUM
 const OTHER_COMMAND = String.raw`\b(?:npm|npx|aws|cdk|terraform)(?:${SPACE_IN_CLAUSE}${WORD})+`
 
 const SQL_VERB =
-  'ALTER|ANALYZE|CALL|CREATE|DELETE|DROP|GRANT|INSERT INTO|REINDEX|RENAME|REVOKE|SELECT|SET|UPDATE|VACUUM'
+  'ALTER|ANALYZE|CALL|CREATE|DELETE|DROP|GRANT|INSERT INTO|REINDEX|RENAME|REVOKE|SELECT|SET|SHOW|UPDATE|VACUUM'
 const SQL_END = String.raw`(?<!\.)\. |; [a-z]|, (?:and|or|then) `
 const SQL = String.raw`\b(?:${SQL_VERB}) (?!(?:command|permission|privilege)s? )(?:${LITERAL}|(?!${SQL_END}).)+`
 const JSON_TEXT = String.raw`\{.*\}|\[["{\d].*\]`

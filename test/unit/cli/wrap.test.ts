@@ -21,6 +21,7 @@ describe('wrapProse', () => {
     'npm install --save-dev pg mysql2',
     'GRANT SELECT, INSERT ON outbox.events TO "the service"',
     'DROP INDEX a; CREATE INDEX a ON outbox.queue (destination, seq)',
+    "SHOW VARIABLES LIKE 'validate_password%'",
     'ALTER TABLE ... NO FORCE ROW LEVEL SECURITY',
     '{"order": {"id": 1}, "lines": [1, 2]}',
     '"customer \\"7\\" in Europe"',
