@@ -24,7 +24,7 @@ const WATCH = `
   END $$;
   CREATE TRIGGER see_deleted BEFORE DELETE ON outbox.events FOR EACH ROW EXECUTE FUNCTION see_deleted()`
 
-it(`cleanup under load deletes ${eventCount} events in bounded transactions, only after they finish`, async () => {
+it(`cleanup under load deletes ${eventCount} events in bounded transactions, none before delivery or discard`, async () => {
   await rig.reset(
     ['a', 'b'],
     [

@@ -18,7 +18,7 @@ async function addExpired(count: number, agoMs: number): Promise<void> {
 
 const countRemaining = async (): Promise<number> => (await query('SELECT 1 FROM outbox.inbox_events')).length
 
-test('instances that prune only once delete an old backlog and keep unexpired records', async () => {
+test('each new consumer instance deletes up to 500 expired inbox records on its first prune', async () => {
   await addExpired(600, 1000 * HOUR_MS)
   await addExpired(1, -2 * HOUR_MS)
   await startPruning(engine, executor)()
@@ -28,7 +28,7 @@ test('instances that prune only once delete an old backlog and keep unexpired re
   expect(await countRemaining()).toBe(1)
 })
 
-test('a warm instance deletes everything that expired while it was idle', async () => {
+test('a warm consumer instance prunes all inbox records that expired while it was idle', async () => {
   const prune = startPruning(engine, executor)
   await prune()
   vi.setSystemTime(Date.now() + 10 * HOUR_MS)
@@ -39,7 +39,7 @@ test('a warm instance deletes everything that expired while it was idle', async 
   expect(await countRemaining()).toBe(0)
 })
 
-test('old records that were locked are deleted without a restart, even if they fill multiple batches', async () => {
+test('a consumer instance eventually prunes multiple batches of expired records that it skipped while they were locked', async () => {
   await addExpired(1100, 10 * HOUR_MS)
   await other.query('BEGIN')
   await other.query('DELETE FROM outbox.inbox_events')

@@ -156,7 +156,7 @@ if (engine === 'postgres') {
   describeWrapper(() => pool.getConnection())
 }
 
-describe('an inbox with a time limit', () => {
+describe('an inbox with a Lambda deadline', () => {
   const effect = vi.fn(() => Promise.resolve())
   const isRecorded = async (id: string) =>
     (await database.query(`SELECT 1 FROM ${database.schema}.inbox_events WHERE event_id = '${id}'`)).length === 1
@@ -168,7 +168,7 @@ describe('an inbox with a time limit', () => {
     effect.mockClear()
   })
 
-  test('lets an in-flight commit finish so that the redelivery is a duplicate', async () => {
+  test('skips a redelivered event whose first commit finished after the deadline', async () => {
     const { context, expire } = invocation()
     const returned = gate()
     api.inject({
@@ -184,7 +184,7 @@ describe('an inbox with a time limit', () => {
     expect(await dataApiInbox.handle('committing', effect)).toEqual({ handled: false })
   })
 
-  test("doesn't run the handler if the transaction starts too late", async () => {
+  test("doesn't run the handler if the deadline passes during BeginTransaction", async () => {
     const { context, expire } = invocation()
     api.inject({ operation: 'BeginTransaction', fault: { kind: 'held', meanwhile: expire } })
     api.requests.length = 0
@@ -197,7 +197,7 @@ describe('an inbox with a time limit', () => {
     expect(effect).not.toHaveBeenCalled()
   })
 
-  test('fails a first delivery with a locked record without running its handler later', async () => {
+  test("throws RecordLocked and never runs the handler if a first delivery's inbox record is locked", async () => {
     const { context } = invocation()
     const release = await holdRecord('first')
     const handle = dataApi.sqsRecordHandler(dataApiInbox, { A: effect })
@@ -231,34 +231,37 @@ describe('an inbox with a time limit', () => {
     await expect(other).resolves.toBeDefined()
   })
 
-  test.runIf(engine === 'postgres')('terminates a statement even if the session has assumed another role', async () => {
-    const role = `${login.user}_role`
-    await database.query(`CREATE ROLE ${role} ROLE ${login.user};
+  test.runIf(engine === 'postgres')(
+    "terminates a timed-out handler's session even if the session has assumed another role",
+    async () => {
+      const role = `${login.user}_role`
+      await database.query(`CREATE ROLE ${role} ROLE ${login.user};
       GRANT USAGE ON SCHEMA outbox TO ${role};
       GRANT SELECT, INSERT ON orders, outbox.inbox_events TO ${role}`)
-    const pool = new pg.Pool({ ...login, max: 1, options: `-c role=${role}` })
-    const blockedSql = 'INSERT INTO orders (id) VALUES (2)'
-    const release = await database.hold(blockedSql)
-    try {
-      const { context, expire } = invocation({ graceMs: 10_000 })
-      const handled = onPg
-        .createInbox({ database: pool, ...options })
-        .handle('role', (tx) => tx.query(blockedSql), { context })
-      const session = await sessionRunning(database, blockedSql)
-      expire()
+      const pool = new pg.Pool({ ...login, max: 1, options: `-c role=${role}` })
+      const blockedSql = 'INSERT INTO orders (id) VALUES (2)'
+      const release = await database.hold(blockedSql)
+      try {
+        const { context, expire } = invocation({ graceMs: 10_000 })
+        const handled = onPg
+          .createInbox({ database: pool, ...options })
+          .handle('role', (tx) => tx.query(blockedSql), { context })
+        const session = await sessionRunning(database, blockedSql)
+        expire()
 
-      await expect(handled).rejects.toMatchObject({ message: expect.not.stringContaining('may still') as unknown })
-      await expect
-        .poll(() => database.query(`SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)}`))
-        .toEqual([])
-    } finally {
-      await release()
-      await pool.end()
-      await database.query(`DROP OWNED BY ${role}; DROP ROLE ${role}`)
-    }
-  })
+        await expect(handled).rejects.toMatchObject({ message: expect.not.stringContaining('may still') as unknown })
+        await expect
+          .poll(() => database.query(`SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)}`))
+          .toEqual([])
+      } finally {
+        await release()
+        await pool.end()
+        await database.query(`DROP OWNED BY ${role}; DROP ROLE ${role}`)
+      }
+    },
+  )
 
-  test("waits for the handler instead of closing a connection that isn't pooled", async () => {
+  test("waits for a timed-out handler instead of closing a connection that isn't pooled", async () => {
     const connection = await openSingleConnection()
     const db: Drizzle = connection instanceof pg.Client ? drizzleOnPg(connection) : drizzleOnMysql(connection)
     const inbox = onDrizzle.createInbox({ database: db, ...options })
@@ -278,7 +281,7 @@ describe('an inbox with a time limit', () => {
     expect(await inbox.handle('single', effect)).toMatchObject({ handled: true })
   })
 
-  test('keeps a wrapped single connection open and delays the next call until the handler returns', async () => {
+  test('delays the next event until a timed-out handler returns if a custom transaction wrapper shares one connection', async () => {
     const connection: onSql.AnyTransaction = await openSingleConnection()
     const tx = { query: connection.query.bind(connection) }
     const shared = wrapConnection(() => Promise.resolve(tx))
@@ -310,7 +313,7 @@ describe('an inbox with a time limit', () => {
     ])
   })
 
-  test("doesn't start a transaction until an abandoned one has rolled back", async () => {
+  test("doesn't start a transaction on a shared connection until the timed-out transaction has rolled back", async () => {
     const [connection, begun, sent] = [(await openSingleConnection()) as onSql.AnyTransaction, gate(), [] as string[]]
     const query = async (sql: string, values: unknown[]) => {
       if (sent.push(sql) === 1) {
@@ -331,7 +334,7 @@ describe('an inbox with a time limit', () => {
     expect([await next, sent.slice(0, 3)]).toMatchObject([{ handled: true }, ['BEGIN', 'ROLLBACK', 'BEGIN']])
   })
 
-  test("attempts a redelivery's locked record only once despite transaction retries", async () => {
+  test("throws RecordLocked without retrying if a redelivered event's inbox record is locked", async () => {
     const release = await holdRecord('again')
     api.requests.length = 0
     await expect(dataApiInbox.handle('again', effect, { redelivered: true })).rejects.toMatchObject({
@@ -342,7 +345,7 @@ describe('an inbox with a time limit', () => {
     expect(api.requests.filter(({ sql }) => sql?.includes('inbox_events'))).toHaveLength(1)
   })
 
-  test("doesn't add or change any database calls on a first delivery", async () => {
+  test('makes the same database calls on a first delivery as an inbox without a deadline', async () => {
     await dataApiInbox.handle('warm', effect)
     const recordCalls = async (handle: () => Promise<unknown>) => {
       api.requests.length = 0

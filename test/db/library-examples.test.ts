@@ -50,16 +50,19 @@ test('a warm writer and inbox make only the necessary Data API calls', async () 
   }
 })
 
-test.runIf(!isMysql).for(drivers)('an effect may set a role that cannot read the inbox, with $name', async (driver) => {
-  const id = ++lastId
-  const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
-    await driver.send(tx, insertRow(id))
-    await driver.send(tx, 'SET LOCAL ROLE pg_signal_backend')
-  })
+test.runIf(!isMysql).for(drivers)(
+  "an inbox handler can switch to a role that can't read the inbox, with $name",
+  async (driver) => {
+    const id = ++lastId
+    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+      await driver.send(tx, insertRow(id))
+      await driver.send(tx, 'SET LOCAL ROLE pg_signal_backend')
+    })
 
-  await expect(handled).resolves.toMatchObject({ handled: true })
-  expect(await database.storedBy(id)).toEqual(['row', 'record of message'])
-})
+    await expect(handled).resolves.toMatchObject({ handled: true })
+    expect(await database.storedBy(id)).toEqual(['row', 'record of message'])
+  },
+)
 
 test.runIf(isMysql)(
   "a transaction isn't retried after a lost commit response if a procedure rolled back its event",
@@ -134,21 +137,24 @@ test('calling a missing procedure fails immediately with a permanent error', asy
   expect(database.api.requests).toHaveLength(1)
 })
 
-test.runIf(isMysql)("another client's deadlock is detected when autocommit is off", async () => {
-  const id = ++lastId
-  const committed = dataApi.transaction(async (tx) => {
-    const send = bySecondClient(tx)
-    await send('SET autocommit = 0')
-    await dataApi.outbox.write(tx, buildEvents(id))
-    await database.fail('deadlock', send).catch(() => send(insertRow(id)))
-  })
+test.runIf(isMysql)(
+  'a commit fails with TransactionAborted if a second client deadlocked in the transaction with autocommit off',
+  async () => {
+    const id = ++lastId
+    const committed = dataApi.transaction(async (tx) => {
+      const send = bySecondClient(tx)
+      await send('SET autocommit = 0')
+      await dataApi.outbox.write(tx, buildEvents(id))
+      await database.fail('deadlock', send).catch(() => send(insertRow(id)))
+    })
 
-  await expect(committed).rejects.toMatchObject({ errorName: 'TransactionAborted' })
-  expect(await database.storedBy(id)).toEqual([])
-})
+    await expect(committed).rejects.toMatchObject({ errorName: 'TransactionAborted' })
+    expect(await database.storedBy(id)).toEqual([])
+  },
+)
 
 test.runIf(isMysql).for(selectDrivers('/data-api', 'Kysely'))(
-  "another instance's inbox record doesn't hide a handler's deadlock, with $name",
+  'inbox.handle fails after a caught deadlock even if another delivery has since recorded the event, with $name',
   async (driver) => {
     const id = ++lastId
     const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
@@ -160,7 +166,7 @@ test.runIf(isMysql).for(selectDrivers('/data-api', 'Kysely'))(
 )
 
 test.runIf(isMysql).for(selectDrivers('mysql2', 'Drizzle'))(
-  "a statement queued behind a deadlock isn't autocommitted, with $name",
+  "a statement queued behind a deadlocked statement isn't autocommitted, with $name",
   async (driver) => {
     const id = ++lastId
     const handled = driver.inbox.handle(`message/${id}`, (tx) =>
@@ -212,7 +218,7 @@ test.runIf(isMysql)('no statement commits after a deadlock in a mysql2 version w
   await expect(onMysql2.createOutbox().write(idle, buildEvents(id))).rejects.toThrow('beginTransaction')
 })
 
-test('a transaction can write after a handler has failed within one of its savepoints', async () => {
+test('a transaction can still write events after an inbox handler fails inside a savepoint', async () => {
   const id = ++lastId
   await dataApi.transaction(async (tx) => {
     const inSavepoint = async <Value>(work: (tx: DataApiTransaction) => Promise<Value>) => {
@@ -233,7 +239,7 @@ test('a transaction can write after a handler has failed within one of its savep
 })
 
 test.for(['response', 'transaction'] as const)(
-  'a wrapped transaction stores its event once if the %s is lost during the commit',
+  'a transaction wrapped in a Proxy stores its event once if the %s is lost during the commit',
   async (loss) => {
     const id = ++lastId
     const wrapped = database.api.databaseAs()
@@ -248,7 +254,7 @@ test.for(['response', 'transaction'] as const)(
   },
 )
 
-test("the SDK client receives plain command inputs that a service's test can compare", async () => {
+test('the SDK client receives BeginTransaction and CommitTransaction inputs without extra properties', async () => {
   const { sdk, target } = database
   const { resourceArn, secretArn } = target
   const send = vi.spyOn(sdk, 'send')
@@ -261,7 +267,7 @@ test("the SDK client receives plain command inputs that a service's test can com
   expect([inputs[0], inputs.at(-1)]).toEqual([target, { resourceArn, secretArn, transactionId }])
 })
 
-test('an inbox.once effect can commit a joined transaction', async () => {
+test('an inbox.once callback can commit a transaction from joinTransaction', async () => {
   const id = ++lastId
   const { sdk, target, api } = database
   const { transactionId = '' } = await sdk.beginTransaction(target)
@@ -271,7 +277,7 @@ test('an inbox.once effect can commit a joined transaction', async () => {
   expect([result.handled, await database.storedBy(id)]).toEqual([true, ['record of a']])
 })
 
-test('inbox.once fails if its effect aborts a joined transaction', async () => {
+test('inbox.once fails if its callback catches a deadlock in a transaction from joinTransaction', async () => {
   const [joined] = selectDrivers('joinTransaction') as [Driver<DataApiTransaction>]
   const id = ++lastId
 

@@ -78,7 +78,7 @@ test.each<[string, number[], EventFilter]>([
   expect(entries).toBeLessThan(8000)
 })
 
-describe('when the first index for a filter has many entries', () => {
+describe('when most deliveries had an error and were replayed', () => {
   const HOUR_MS = 3_600_000
   const listTwentyOrders = (first: number) => Array.from({ length: 20 }, (_, n) => first + n)
   const toOrderNumbers = (events: readonly { aggregateId: string | null }[]) =>
@@ -106,7 +106,7 @@ describe('when the first index for a filter has many entries', () => {
     ['a common event type in a short time range', [], { eventType: 'New', untilMs: 1 }],
     ['a rare type at a busy destination', [], { eventType: 'Rare', destination: 'q' }],
     ['a rare type in a backlog', [], { status: 'pending', eventType: 'Rare' }],
-  ])('a search for %s stops as soon as another index returns the result', async (_, orders, filter) => {
+  ])('a search for %s returns the matches without scanning a whole index', async (_, orders, filter) => {
     const search = { status: 'delivered', ...filter, order: 'oldest', limit: 20 } as const
     const { result, entries } = await measure(() => listEvents(executor, 'outbox', search))
 
@@ -118,7 +118,7 @@ describe('when the first index for a filter has many entries', () => {
     ['a common event type at a busy destination that never received it', [], { eventType: 'New', destination: 'q' }],
     ['a time range whose events were mostly replayed later', listTwentyOrders(9001), { untilMs: Date.now() + HOUR_MS }],
     ["a common event type that isn't in the backlog", [], { status: 'pending', eventType: 'Old' }],
-  ])('a search for %s reads in pages', async (_, orders, filter) => {
+  ])('a search for %s reads a bounded number of rows per statement', async (_, orders, filter) => {
     const counts: number[] = []
     const measured: SqlExecutor = {
       ...executor,
@@ -277,7 +277,7 @@ describe('a filtered event search', () => {
     }
   })
 
-  test("doesn't count a lost event toward the limit", async () => {
+  test("doesn't count an event toward the limit if it has neither a queue row nor a delivery record", async () => {
     await query(
       `INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('B', 'cold', '{}'), ('B', 'cold', '{}')`,
     )
@@ -293,21 +293,18 @@ describe('a filtered event search', () => {
   })
 
   // On MySQL, a list needs the migration for its routines.
-  test.runIf(rig.engine === 'postgres')(
-    'finds the oversized events before the migration has indexed the errors',
-    async () => {
-      await query('UPDATE outbox.meta SET schema_version = schema_version - 1')
-      onTestFinished(async () => {
-        await query('UPDATE outbox.meta SET schema_version = schema_version + 1')
-      })
-      const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
-      const listedEvents = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { pageRows: 500 })
+  test.runIf(rig.engine === 'postgres')('finds TooLarge errors if the schema is one version behind', async () => {
+    await query('UPDATE outbox.meta SET schema_version = schema_version - 1')
+    onTestFinished(async () => {
+      await query('UPDATE outbox.meta SET schema_version = schema_version + 1')
+    })
+    const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
+    const listedEvents = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { pageRows: 500 })
 
-      expect(listedEvents.map(formatRow).toSorted()).toEqual(select(filter).map(formatRow).toSorted())
-    },
-  )
+    expect(listedEvents.map(formatRow).toSorted()).toEqual(select(filter).map(formatRow).toSorted())
+  })
 
-  test('finds the oversized events if an error code is too long for the index', async () => {
+  test('finds TooLarge errors even if the full error code is too long for the index', async () => {
     await query(
       `UPDATE outbox.receipts SET error_code = '${longCode}TooLarge' WHERE error_code = 'PayloadTooLarge' AND seq % 2 = 0`,
     )

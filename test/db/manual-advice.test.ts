@@ -75,13 +75,16 @@ test.for([
   ['the record', { match: 'inbox_events' }],
   ['the effect', { match: 'INTO effects' }],
   ['the commit', { operation: 'CommitTransaction' }],
-] as const)('the inbox in plain SQL applies an effect once if the response to %s is lost', async ([id, call]) => {
-  api.inject({ ...call, fault: { kind: 'drop-reply' } })
-  expect((await deliver(id)) || (await deliver(id))).toBe(true)
+] as const)(
+  "the guide's plain SQL consumer handles an event once if the Data API response for %s is lost",
+  async ([id, call]) => {
+    api.inject({ ...call, fault: { kind: 'drop-reply' } })
+    expect((await deliver(id)) || (await deliver(id))).toBe(true)
 
-  const { records } = await client.executeStatement({
-    ...target,
-    sql: `SELECT 1 FROM effects WHERE event_id = '${id}'`,
-  })
-  expect(records).toHaveLength(1)
-})
+    const { records } = await client.executeStatement({
+      ...target,
+      sql: `SELECT 1 FROM effects WHERE event_id = '${id}'`,
+    })
+    expect(records).toHaveLength(1)
+  },
+)

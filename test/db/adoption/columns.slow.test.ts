@@ -6,7 +6,7 @@ const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig
 const insert = `INSERT INTO box (event_type, payload) VALUES ('A', '{}')`
 
-it('reads columns whose names begin with outbox_', async () => {
+it('adopt forwards rows whose column names begin with outbox_', async () => {
   const columns = 'outbox_id, outbox_payload, outbox_key, outbox_position, outbox_reason'
   await rig.createTable(`${columns.replaceAll(',', ' text,')} text, sent boolean`)
   const write = (id: number) => admin.query(`INSERT INTO box (${columns}) VALUES ('${id}', '[${id}]', 'k', 'p', 'A')`)
@@ -28,7 +28,7 @@ it.each([
   ['bit(1)', "b'0'", "b'1'"],
   ['bit(8)', "b'00110001'", "b'11111111'"],
   [on('real', 'float'), '0.1', '1.2345678'],
-])('backfills and marks rows if the primary key includes a %s column', async (type, first, second) => {
+])('adopt backfills and marks rows if the primary key includes a %s column', async (type, first, second) => {
   await admin.query(
     `CREATE TABLE box (n int, part ${type}, event_type text, payload text, sent boolean, PRIMARY KEY (n, part))`,
   )
@@ -44,7 +44,7 @@ it.each([
 })
 
 it.runIf(isMysql).each(['direct', 'data-api'] as const)(
-  'forwards valid rows if the options use deprecated syntax (%s)',
+  'adopt forwards valid rows if --map and --pending use deprecated MySQL syntax (%s)',
   async (through) => {
     await admin.query(`CREATE TABLE box (id varchar(9) PRIMARY KEY, event_type text, payload text, v text, state varchar(9))
     CHARACTER SET utf8mb3`)
@@ -63,7 +63,7 @@ it.runIf(isMysql).each(['direct', 'data-api'] as const)(
   },
 )
 
-it.runIf(isMysql)('marks a column whose default is the zero date', async () => {
+it.runIf(isMysql)('adopt --mark sets a column whose default is the zero date', async () => {
   await admin.query("SET sql_mode = ''")
   onTestFinished(async () => {
     await admin.query('SET sql_mode = DEFAULT')
@@ -78,7 +78,7 @@ it.runIf(isMysql)('marks a column whose default is the zero date', async () => {
   expect(await admin.query('SELECT id FROM box WHERE sent_at = 0')).toEqual([])
 })
 
-it.runIf(isMysql)('validates the mark on a server that requires primary keys', async () => {
+it.runIf(isMysql)('adopt validates --mark if sql_require_primary_key is on', async () => {
   await admin.query('SET GLOBAL sql_require_primary_key = ON')
   onTestFinished(async () => {
     await admin.query('SET GLOBAL sql_require_primary_key = DEFAULT')
@@ -90,7 +90,7 @@ it.runIf(isMysql)('validates the mark on a server that requires primary keys', a
   expect(await adopt('sent = true')).toMatchObject({ code: 0 })
 })
 
-it('converts a binary UUID and an empty payload using the documented expressions', async () => {
+it('the documented --map expressions convert a binary UUID and an empty payload', async () => {
   const uuid = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c00'
   const bytes = Buffer.from(uuid.replaceAll('-', ''), 'hex')
   await admin.query(
@@ -108,7 +108,7 @@ it('converts a binary UUID and an empty payload using the documented expressions
 })
 
 it.skipIf(isMysql)(
-  'suggests a working expression for a virtual column, which is null in a trigger',
+  'adopt suggests a working --map expression if the payload is a virtual generated column',
   async ({ skip }) => {
     const [server] = await admin.query("SELECT current_setting('server_version_num') AS version")
     skip(Number(server?.['version']) < 180_000)
@@ -122,7 +122,7 @@ it.skipIf(isMysql)(
   },
 )
 
-it.skipIf(isMysql)('sends a payload as base64 if its type is a nested bytea domain', async () => {
+it.skipIf(isMysql)('a payload is forwarded as base64 if its column type is a nested bytea domain', async () => {
   await admin.script('CREATE DOMAIN bytes AS bytea; CREATE DOMAIN avro AS bytes')
   await rig.createTable('event_type text, payload avro')
 
@@ -132,24 +132,27 @@ it.skipIf(isMysql)('sends a payload as base64 if its type is a nested bytea doma
   expect(await rig.events()).toMatchObject([{ payload: '{"base64":"e30="}' }])
 })
 
-it.skipIf(isMysql)('preserves float precision and backslashes regardless of session settings', async () => {
-  await admin.query(`ALTER DATABASE ${rig.databaseName} SET extra_float_digits = 0`)
-  onTestFinished(async () => {
-    await admin.query(`ALTER DATABASE ${rig.databaseName} RESET extra_float_digits`)
-  })
+it.skipIf(isMysql)(
+  '--map and --mark preserve float precision and backslashes regardless of session settings',
+  async () => {
+    await admin.query(`ALTER DATABASE ${rig.databaseName} SET extra_float_digits = 0`)
+    onTestFinished(async () => {
+      await admin.query(`ALTER DATABASE ${rig.databaseName} RESET extra_float_digits`)
+    })
 
-  await admin.query('CREATE TABLE box (id real PRIMARY KEY, event_type text, note text)')
-  await admin.query(`INSERT INTO box VALUES (123456.79, 'A')`)
+    await admin.query('CREATE TABLE box (id real PRIMARY KEY, event_type text, note text)')
+    await admin.query(`INSERT INTO box VALUES (123456.79, 'A')`)
 
-  const map = String.raw`payload=json_build_array(id, length('\t'))`
-  await rig.cli(['adopt', '--table', 'box', '--pending', 'true', '--map', map, '--mark', String.raw`note = '\t'`])
-  const service = await rig.service()
+    const map = String.raw`payload=json_build_array(id, length('\t'))`
+    await rig.cli(['adopt', '--table', 'box', '--pending', 'true', '--map', map, '--mark', String.raw`note = '\t'`])
+    const service = await rig.service()
 
-  // PostgreSQL 19 no longer lets this setting be off.
-  await service.query(`SELECT set_config('standard_conforming_strings', 'off', false)
+    // PostgreSQL 19 no longer lets this setting be off.
+    await service.query(`SELECT set_config('standard_conforming_strings', 'off', false)
     WHERE current_setting('server_version_num')::integer < 190000`)
-  await service.query(`INSERT INTO box VALUES (223456.78, 'A')`)
+    await service.query(`INSERT INTO box VALUES (223456.78, 'A')`)
 
-  expect((await rig.events()).map(({ payload }) => payload)).toEqual(['[123456.79, 2]', '[223456.78, 2]'])
-  expect(await admin.query('SELECT DISTINCT note FROM box')).toEqual([{ note: String.raw`\t` }])
-})
+    expect((await rig.events()).map(({ payload }) => payload)).toEqual(['[123456.79, 2]', '[223456.78, 2]'])
+    expect(await admin.query('SELECT DISTINCT note FROM box')).toEqual([{ note: String.raw`\t` }])
+  },
+)

@@ -64,17 +64,20 @@ it.each<[string, string, string[], 'mapped' | 'not mapped', string | null]>([
   ['available_at', instant, ["'2037-01-01'"], 'mapped', 'without their ordering key'],
   ['available_at', `${time} DEFAULT '9999-12-31'`, [], 'not mapped', 'would never be sent'],
   ['created_at', instant, ["'2037-01-01'"], 'mapped', 'is in the future'],
-])('the %s column, defined as "%s" and containing %j, is %s', async (field, definition, values, outcome, warning) => {
-  await createTable(field, definition, values)
-  const { fields, warnings } = await plan()
+])(
+  'without --map, the %s column with definition "%s" and values %j is %s',
+  async (field, definition, values, outcome, warning) => {
+    await createTable(field, definition, values)
+    const { fields, warnings } = await plan()
 
-  expect(fields.some((mapping) => mapping.field === field && mapping.columns.includes(field))).toBe(
-    outcome === 'mapped',
-  )
-  expect(warnings).toEqual(
-    warning === null ? [] : [like(new RegExp(`${warning}.* --map ${field}=${field} to use it unchanged`))],
-  )
-})
+    expect(fields.some((mapping) => mapping.field === field && mapping.columns.includes(field))).toBe(
+      outcome === 'mapped',
+    )
+    expect(warnings).toEqual(
+      warning === null ? [] : [like(new RegExp(`${warning}.* --map ${field}=${field} to use it unchanged`))],
+    )
+  },
+)
 
 const extractConversion = (warning = ''): string => /--map "(.*?)" to convert it/.exec(warning)?.[1] ?? ''
 
@@ -82,7 +85,7 @@ it.each([
   ['aggregate_id', bytes, uuidBytes, 'ffffffff-ffff-ffff-ffff-ffffffffffff'],
   ['payload', 'text', "'<a/>'", '{"base64":"PGEvPg=="}'],
   ['payload', on('bytea', 'BLOB'), "'[1]'", '[1]'],
-])('prints a --map option that converts %s from %s', async (field, type, value, converted) => {
+])('adopt suggests a working --map conversion if the %s column has type %s', async (field, type, value, converted) => {
   await createTable(field, type, [value])
   const map = [extractConversion((await plan()).warnings[0])]
 
@@ -90,7 +93,7 @@ it.each([
   expect((await rig.dryRun({ map })).example).toMatchObject({ [field]: converted })
 })
 
-it("suggests a conversion for a timestamp without a time zone if the database doesn't use UTC", async () => {
+it("adopt suggests a conversion for a timestamp without a time zone if the database doesn't use UTC", async () => {
   await createTable('available_at', time, ["'2020-01-01 08:00:00'"])
   const zone = on('Etc/GMT-8', '+08:00')
   const inZone = (name: string) => ({ ...context, engine: { ...context.engine, timeZone: `'${name}'` } })
@@ -101,14 +104,14 @@ it("suggests a conversion for a timestamp without a time zone if the database do
   expect(example).toMatchObject({ available_at: like(/^2020-01-01.00:00:00/) })
 })
 
-it("warns that an empty payload may be a placeholder even if it's mapped explicitly", async () => {
+it('adopt warns about mostly empty payloads even if --map specifies the column', async () => {
   await createTable('operations', 'text', ["'[]'", "'[]'", "'[1]'"])
   expect((await plan('payload=operations')).warnings).toEqual([
     like('empty in 2 of 3 rows checked. Only inserts are forwarded'),
   ])
 })
 
-it('keeps the saved mapping when the command is repeated after the columns and data have changed', async () => {
+it("adopt keeps the saved mapping when it's rerun after the columns and data have changed", async () => {
   await createTable('id', 'varchar(9), idempotency_key varchar(9)', ["''"])
   // Earlier releases saved the same definition for an automatically mapped column.
   await rig.adopt({ map: ['idempotency_key=idempotency_key'] })
@@ -129,22 +132,28 @@ it('keeps the saved mapping when the command is repeated after the columns and d
 it.skipIf(rig.isMysql).each([
   ['idempotency_key IS NOT NULL', true],
   ['tenant IS NULL', false],
-])('decides whether to map a column that has a unique index where %s (mapped: %s)', async (condition, isMapped) => {
-  await createTable('idempotency_key', 'text')
-  await admin.query(`CREATE UNIQUE INDEX ON box (idempotency_key) WHERE ${condition}`)
-  expect((await plan()).fields.some(({ field }) => field === 'idempotency_key')).toBe(isMapped)
-})
+])(
+  "a partial unique index's condition determines whether adopt maps idempotency_key (WHERE %s, mapped: %s)",
+  async (condition, isMapped) => {
+    await createTable('idempotency_key', 'text')
+    await admin.query(`CREATE UNIQUE INDEX ON box (idempotency_key) WHERE ${condition}`)
+    expect((await plan()).fields.some(({ field }) => field === 'idempotency_key')).toBe(isMapped)
+  },
+)
 
-it.skipIf(rig.isMysql)("doesn't suggest a GRANT if row-level security hides rows from the owner", async () => {
-  await createTable('sent', 'boolean')
-  await admin.script(`ALTER TABLE box OWNER TO ${rig.user}, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+it.skipIf(rig.isMysql)(
+  "adopt suggests BYPASSRLS instead of a GRANT if row-level security hides rows from the table's owner",
+  async () => {
+    await createTable('sent', 'boolean')
+    await admin.script(`ALTER TABLE box OWNER TO ${rig.user}, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
     GRANT USAGE ON SCHEMA outbox TO ${rig.user}; GRANT SELECT ON ALL TABLES IN SCHEMA outbox TO ${rig.user}`)
-  const { err } = await rig.cli(['adopt', '--table', 'box', '--pending', 'NOT sent'], rig.user)
+    const { err } = await rig.cli(['adopt', '--table', 'box', '--pending', 'NOT sent'], rig.user)
 
-  expect(err).toMatch(/row-level security.*BYPASSRLS.*NO FORCE ROW LEVEL SECURITY\n$/)
-})
+    expect(err).toMatch(/row-level security.*BYPASSRLS.*NO FORCE ROW LEVEL SECURITY\n$/)
+  },
+)
 
-it('finds a table whose name has a period in it', async () => {
+it('adopt --table accepts a table name that contains a period', async () => {
   const name = context.engine.quoteName('cap.published')
   await admin.query(`CREATE TABLE ${name} (id int PRIMARY KEY, event_type text, payload text)`)
   onTestFinished(() => admin.query(`DROP TABLE IF EXISTS ${name}`).then(() => undefined))

@@ -7,17 +7,20 @@ const { admin, on, isMysql } = rig
 const adopt = (...args: string[]) => rig.cli(['adopt', '--table', 'box', ...args])
 const insert = `INSERT INTO box (event_type, payload) VALUES ('A', '{}')`
 
-it.skipIf(isMysql)('sends the content of a Hibernate large object instead of its OID', async () => {
-  await rig.createTable('event_type text, payload oid')
-  const { code, err } = await adopt()
-  expect({ code, err }).toEqual({ code: 2, err: like('large object') })
+it.skipIf(isMysql)(
+  "adopt suggests a --map expression that sends a Hibernate large object's content instead of its OID",
+  async () => {
+    await rig.createTable('event_type text, payload oid')
+    const { code, err } = await adopt()
+    expect({ code, err }).toEqual({ code: 2, err: like('large object') })
 
-  await rig.adopt({ map: [/--map "(.*?)" for text/.exec(err)?.[1] ?? ''] })
-  await (await rig.service()).query(`INSERT INTO box (event_type, payload) VALUES ('A', lo_from_bytea(0, '{"a":1}'))`)
-  expect(await rig.events()).toMatchObject([{ payload: '{"a":1}' }])
-})
+    await rig.adopt({ map: [/--map "(.*?)" for text/.exec(err)?.[1] ?? ''] })
+    await (await rig.service()).query(`INSERT INTO box (event_type, payload) VALUES ('A', lo_from_bytea(0, '{"a":1}'))`)
+    expect(await rig.events()).toMatchObject([{ payload: '{"a":1}' }])
+  },
+)
 
-it("treats PHP's empty array as empty headers", async () => {
+it("a headers column containing PHP's empty array is forwarded as empty headers", async () => {
   await rig.createTable('event_type text, payload json, headers json')
   const write = (headers: string) =>
     admin.query(`INSERT INTO box (event_type, payload, headers) VALUES ('A', '[]', '${headers}')`)
@@ -31,13 +34,13 @@ it("treats PHP's empty array as empty headers", async () => {
   expect(await rig.refused()).toMatchObject([{ source_id: '3' }])
 })
 
-it("suggests mappings for Watermill's UUID and missing event type", async () => {
+it("adopt suggests --map options for a Watermill table's UUID, metadata and missing event type", async () => {
   await admin.query('CREATE TABLE box (position int PRIMARY KEY, uuid varchar(36), payload json, metadata json)')
   expect((await adopt()).err).toContain(`A constant needs SQL quotes: --map "event_type='Name'"`)
   expect((await adopt('--map', "event_type='Name'", '--dry-run')).out).toContain('--map id=uuid --map headers=metadata')
 })
 
-it('rejects a mark that fails for only some pending rows before installing anything', async () => {
+it('adopt installs nothing if --mark fails for one of the pending rows', async () => {
   await rig.createTable(
     `event_type text, payload text, k varchar(9), sent boolean DEFAULT false, CHECK (NOT sent OR k <> 'bad')`,
   )
@@ -52,7 +55,7 @@ it('rejects a mark that fails for only some pending rows before installing anyth
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
-it.runIf(isMysql)('detects and replaces a trigger whose definer was dropped', async () => {
+it.runIf(isMysql)('doctor reports a trigger whose definer was dropped until adopt is rerun', async () => {
   await rig.createTable()
   const definer = `${rig.user}_admin`
   await admin.query(`CREATE USER ${definer} IDENTIFIED BY 'any'`)
@@ -69,7 +72,7 @@ it.runIf(isMysql)('detects and replaces a trigger whose definer was dropped', as
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })
 
-it('detects and removes the trigger on a copy of the table', async () => {
+it('doctor reports a forwarding trigger copied to another table until adopt removes the copy', async () => {
   await rig.createTable()
   await rig.adopt()
 

@@ -33,7 +33,7 @@ async function createStates(): Promise<void> {
   await admin.query(`INSERT INTO states VALUES ('new', 'a', 'new'), ('sent', 'a', 'sent'), (NULL, 'b', 'new')`)
 }
 
-it('leaves a row unmarked if the mark would violate a CHECK constraint', async () => {
+it('a new row is forwarded but left unchanged if --mark would violate a CHECK constraint', async () => {
   await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new', tries int DEFAULT 0,
     CHECK (state = 'new' OR k <> 'it''s größer'), CHECK (tries < 3)`)
   await rig.adopt({ mark: "state = 'sent', tries = tries + 1" })
@@ -54,7 +54,7 @@ it('leaves a row unmarked if the mark would violate a CHECK constraint', async (
   expect(await rig.events()).toHaveLength(4)
 })
 
-it("accepts the same mark again even if the trigger couldn't mark a row", async () => {
+it("adopt accepts the installed --mark again even if a row couldn't be marked", async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   await rig.adopt({ mark: "state = 'sent'" })
 
@@ -63,7 +63,7 @@ it("accepts the same mark again even if the trigger couldn't mark a row", async 
   expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('--mark fails') })
 })
 
-it('rejects a constant that always violates a CHECK constraint even if the table is empty', async () => {
+it('adopt rejects a --mark constant that violates a CHECK constraint even if the table is empty', async () => {
   await rig.createTable(`${columns}, CONSTRAINT known CHECK (state IN ('new', 'sent')), CHECK (k <> '')`)
   expect(await adopt("state = 'snet'")).toMatchObject({ code: 2, err: like('--mark violates the check known') })
 
@@ -71,7 +71,7 @@ it('rejects a constant that always violates a CHECK constraint even if the table
   expect(await write('a')).toEqual([true])
 })
 
-it('checks the mark against a unique key on a generated column', async () => {
+it('adopt checks --mark against a unique key on a generated column', async () => {
   await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, phase),
     phase int GENERATED ALWAYS AS (CASE state WHEN 'new' THEN 1 WHEN 'taken' THEN 2 END) STORED`)
   expect(await adopt("state = 'taken'")).toMatchObject({ code: 2, err: like('could violate the unique key once') })
@@ -80,14 +80,14 @@ it('checks the mark against a unique key on a generated column', async () => {
   expect(await write('a', 'a')).toEqual([true, true])
 })
 
-it.runIf(isMysql)("doesn't mistake a column's comment for its expression", async () => {
+it.runIf(isMysql)("adopt --mark doesn't mistake a column comment for a generated column's expression", async () => {
   await rig.createTable(`${columns}, note text COMMENT 'was GENERATED ALWAYS AS (state x) STORED',
     label varchar(20) AS (CONCAT(state, k)) COMMENT 'not (yet) STORED', CHECK (label <> 'sentb')`)
   await rig.adopt({ mark: "state = 'sent'" })
   expect(await write('a', 'b')).toEqual([true, false])
 })
 
-it('respects constraints on generated columns that depend on a marked column', async () => {
+it('--mark skips a row if it would violate a constraint on a generated column', async () => {
   await rig.createTable(`${columns},
     label varchar(8) GENERATED ALWAYS AS (${on('state || k', 'CONCAT(state, k)')}) STORED,
     size int GENERATED ALWAYS AS (char_length(k)) STORED,
@@ -101,7 +101,7 @@ it.each([
   ['a time', 'sent_at = now()', 'CONSTRAINT once UNIQUE (k, sent_at)'],
   ['a constant', "state = 'sent'", 'CONSTRAINT once UNIQUE (k, state)'],
   ['another column', 'state = k', 'CONSTRAINT once UNIQUE (state)'],
-])('rejects a mark that puts %s into a unique key', async (_, mark, constraint) => {
+])("adopt rejects a --mark that sets a unique key's column to %s", async (_, mark, constraint) => {
   await rig.createTable(`${columns}, ${constraint}`)
   for (const flags of [[], ['--dry-run'], ['--print']]) {
     expect(await adopt(mark, ...flags)).toMatchObject({
@@ -112,13 +112,13 @@ it.each([
   expect(await admin.query('SELECT source FROM outbox.adoptions')).toEqual([])
 })
 
-it('accepts a mark on a unique key if the key includes the primary key or is set to null', async () => {
+it("--mark can set a unique key's column if the new value is NULL or the key includes the primary key", async () => {
   await rig.createTable(`${columns}, owner varchar(9), UNIQUE (state, id), UNIQUE (k, owner)`)
   await rig.adopt({ mark: "state = 'sent', owner = NULL" })
   expect(await write('a', 'a')).toEqual([true, true])
 })
 
-it.skipIf(isMysql)('does not rely on a unique index whose build has failed', async () => {
+it.skipIf(isMysql)("adopt doesn't use an invalid unique index to rule out --mark conflicts", async () => {
   await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, sent_at)`)
   await writePending('a', 'a')
 
@@ -127,7 +127,7 @@ it.skipIf(isMysql)('does not rely on a unique index whose build has failed', asy
 })
 
 it.each(['expression', 'generated column'])(
-  'marks a row only if a unique key on the %s excludes the marked row',
+  '--mark skips a row if marking it would add an entry to a unique index (%s)',
   async (form) => {
     const value = `(CASE WHEN sent_at IS NOT NULL AND k LIKE 'ü,)%' THEN k END)`
     const isGenerated = form !== 'expression'
@@ -144,7 +144,7 @@ it.each(['expression', 'generated column'])(
 )
 
 it.each(on(['partial index', 'generated column'], ['expression', 'generated column']))(
-  "marks a row if its unique key entry doesn't change (%s)",
+  '--mark updates a row if its unique index entry stays the same (%s)',
   async (form) => {
     const value = `(CASE WHEN state <> 'failed' THEN k END)`
     await rig.createTable(`${columns}, part varchar(9) GENERATED ALWAYS AS ${value} STORED`)
@@ -162,7 +162,7 @@ it.each(on(['partial index', 'generated column'], ['expression', 'generated colu
   },
 )
 
-it("backfills and reports a pending row that can't be marked", async () => {
+it("adopt backfills and reports a pending row that --mark can't update", async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   // A previously installed mark isn't validated against the pending rows, so a few rows are enough.
   await rig.adopt({ mark: "state = 'sent'" })
@@ -194,7 +194,7 @@ it.each(
       ],
     ],
   ),
-)('counts the backfilled rows that %s prevents from being marked', async (_, sql) => {
+)('adopt reports how many backfilled rows %s prevented --mark from updating', async (_, sql) => {
   await rig.createTable(columns)
   await admin.query(sql)
   await writePending('b', ...Array<string>(100).fill('a'), 'b')
@@ -206,7 +206,7 @@ it.each(
   expect(await rig.events()).toHaveLength(102)
 })
 
-it("doesn't count a marked row as unmarked if --pending ignores the marked columns", async () => {
+it("adopt doesn't report a row as unmarked just because it still matches --pending after --mark", async () => {
   await rig.createTable(columns)
   await writePending('a')
   expect((await rig.adopt({ pending: 'id > 0', mark: "state = 'sent'" })).totals).toMatchObject({
@@ -216,7 +216,7 @@ it("doesn't count a marked row as unmarked if --pending ignores the marked colum
 })
 
 it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
-  'backfills a row whose mark violates a deferred constraint (%s)',
+  'adopt backfills a row even if --mark violates a deferred constraint (%s)',
   async (through) => {
     await createStates()
     await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code) INITIALLY DEFERRED`)
@@ -231,7 +231,7 @@ it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
   },
 )
 
-it("backfills rows missed by a dropped trigger even if an earlier row couldn't be marked", async () => {
+it('adopt backfills rows written while the trigger was missing without resending an unmarked row', async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   const request = { pending: "state = 'new'", mark: "state = 'sent'" }
 
@@ -252,7 +252,7 @@ it.each([
   ['a crash after the commit', 'direct', true, new Error('crash')],
   ['a lost response to the commit', 'data-api', true, new SqlError('ambiguous', 'lost', { errorName: 'TimeoutError' })],
 ] as const)(
-  'sends each row once and in order after %s of a row that cannot be marked',
+  "a backfill sends each row once and in order despite %s of a row that --mark can't update",
   async (_, through, shouldCommit, error) => {
     await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
     const request = { map: [`ordering_key='k'`], pending: "state = 'new'", mark: "state = 'sent'" }
@@ -308,7 +308,7 @@ it.each([
   },
 )
 
-it("doesn't give up on marking a row after a non-database error", async () => {
+it('rerunning adopt marks a row whose UPDATE failed because the AWS credentials expired', async () => {
   await rig.createTable(columns)
   await admin.query(`INSERT INTO box (event_type, payload) VALUES ('A', '{}')`)
   const request = { pending: "state = 'new'", mark: "state = 'sent'" }
@@ -322,7 +322,7 @@ it("doesn't give up on marking a row after a non-database error", async () => {
   expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, unmarked: 0 })
 })
 
-it("adopts a table again after --undo even if a row couldn't be marked", async () => {
+it("adopting a table again after --undo doesn't resend a row that --mark couldn't update", async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   const request = { pending: "state = 'new'", mark: "state = 'sent'" }
 
@@ -336,7 +336,7 @@ it("adopts a table again after --undo even if a row couldn't be marked", async (
 })
 
 it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])(
-  "rejects the mark %s only on MySQL, where the ID isn't assigned yet",
+  'adopt rejects --mark "%s" only on MySQL, where the AUTO_INCREMENT ID isn\'t assigned yet',
   async (mark) => {
     await rig.createTable(`${columns}, ref bigint`)
     const { err } = await adopt(mark)
@@ -347,7 +347,7 @@ it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])(
   },
 )
 
-it.runIf(isMysql)('rejects a mark on a partition key unless that mark is already installed', async () => {
+it.runIf(isMysql)('adopt rejects --mark on a partition key unless the same --mark is already installed', async () => {
   await admin.query(`CREATE TABLE box (${columns})`)
   await rig.adopt({ mark: "state = 'sent'" })
   await admin.query(`ALTER TABLE box PARTITION BY LIST COLUMNS (state) (PARTITION p VALUES IN ('new', 'sent', 'done'))`)
@@ -356,22 +356,25 @@ it.runIf(isMysql)('rejects a mark on a partition key unless that mark is already
   expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like('is a partition key') })
 })
 
-it.each(["'sent'", 'event_type'])('accepts a mark that looks up the id of another table by %s', async (code) => {
-  await createStates()
-  await admin.query(`INSERT INTO states VALUES ('A', 'a', 'A')`)
-  await rig.createTable(columns)
+it.each(["'sent'", 'event_type'])(
+  "--mark accepts a subquery that looks up another table's id column by %s",
+  async (code) => {
+    await createStates()
+    await admin.query(`INSERT INTO states VALUES ('A', 'a', 'A')`)
+    await rig.createTable(columns)
 
-  await rig.adopt({ mark: `state = (SELECT id FROM states WHERE code = ${code})` })
+    await rig.adopt({ mark: `state = (SELECT id FROM states WHERE code = ${code})` })
 
-  expect(await write('a')).toEqual([true])
-})
+    expect(await write('a')).toEqual([true])
+  },
+)
 
-it('rejects a mark that sets a column to DEFAULT', async () => {
+it('adopt rejects a --mark that sets a column to DEFAULT', async () => {
   await rig.createTable(columns)
   expect(await adopt('state = default')).toMatchObject({ code: 2, err: like('sets state to DEFAULT') })
 })
 
-it('checks a constant against a foreign key without requiring the service to read the parent table', async () => {
+it('adopt checks a --mark constant against a foreign key without requiring the service to read the referenced table', async () => {
   await createStates()
   if (!isMysql) {
     await admin.query(`REVOKE ALL ON states FROM ${rig.user}`)
@@ -389,7 +392,7 @@ it('checks a constant against a foreign key without requiring the service to rea
 it.each([
   ["state = 'sent'", '(k, state) REFERENCES states (k, code)', ['a', 'b', null], [true, false, true]],
   ['state = k', '(state) REFERENCES states (id)', ['sent', 'done', null], [true, false, true]],
-])('applies the mark %s only to rows that satisfy the foreign key %s', async (mark, foreignKey, keys, marked) => {
+])('--mark "%s" updates only rows that would still satisfy FOREIGN KEY %s', async (mark, foreignKey, keys, marked) => {
   await createStates()
   await rig.createTable(`${columns}, FOREIGN KEY ${foreignKey}`)
 
@@ -398,23 +401,26 @@ it.each([
   expect(await write(...keys)).toEqual(marked)
 })
 
-it.skipIf(isMysql)('checks a foreign key without scanning the referenced table', async () => {
-  await createStates()
-  await admin.script(`INSERT INTO states SELECT NULL, n, 'sent' FROM generate_series(1, 5000) n; ANALYZE states`)
-  await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code)`)
+it.skipIf(isMysql)(
+  'the --mark trigger checks a foreign key without a sequential scan of the referenced table',
+  async () => {
+    await createStates()
+    await admin.script(`INSERT INTO states SELECT NULL, n, 'sent' FROM generate_series(1, 5000) n; ANALYZE states`)
+    await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code)`)
 
-  await rig.adopt({ mark: "state = 'sent'" })
-  const service = await rig.service()
-  await service.script(`BEGIN; INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', '5000')`)
-  const scans = await service.query(
-    `SELECT state, seq_scan FROM box, pg_stat_xact_user_tables WHERE relname = 'states'`,
-  )
+    await rig.adopt({ mark: "state = 'sent'" })
+    const service = await rig.service()
+    await service.script(`BEGIN; INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', '5000')`)
+    const scans = await service.query(
+      `SELECT state, seq_scan FROM box, pg_stat_xact_user_tables WHERE relname = 'states'`,
+    )
 
-  expect(scans).toEqual([{ state: 'sent', seq_scan: '0' }])
-})
+    expect(scans).toEqual([{ state: 'sent', seq_scan: '0' }])
+  },
+)
 
 it.each(["state = 'sent'", 'state = k'])(
-  "lets a user who can't read the referenced table use the mark %s only if it's installed",
+  '--mark "%s" requires read access to a foreign key\'s referenced table unless the same --mark is already installed',
   async (mark) => {
     await createStates()
     await rig.createTable(`${columns}, CONSTRAINT known FOREIGN KEY (state) REFERENCES states (id)`)
@@ -440,7 +446,7 @@ it.each(["state = 'sent'", 'state = k'])(
   },
 )
 
-it('reports a new constraint in doctor until adopt has checked it', async () => {
+it('doctor reports a new unique key on a --mark column until adopt is rerun', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })
   await admin.query('CREATE UNIQUE INDEX other ON box (k)')
@@ -456,7 +462,7 @@ it('reports a new constraint in doctor until adopt has checked it', async () => 
   await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could violate the unique key once')
 })
 
-it.runIf(isMysql)('reads constraints regardless of how the server quotes names', async () => {
+it.runIf(isMysql)('adopt reads the same constraints regardless of how MySQL quotes identifiers', async () => {
   await createStates()
   await rig.createTable(`${columns}, note text COMMENT 'a "quote', größe$ int AS (LENGTH(state)), \`order\` int,
     CONSTRAINT once UNIQUE (k(3) DESC, state, \`order\`), CONSTRAINT \`not big\` CHECK (größe$ < 9),
@@ -484,7 +490,7 @@ it.runIf(isMysql)('reads constraints regardless of how the server quotes names',
   expect(withoutQuotes(await readAfter('SET sql_quote_show_create = 0'))).toBe(withoutQuotes(defaultRules))
 })
 
-it('only warns about an unsafe mark that an earlier release accepted', async () => {
+it('adopt warns instead of failing if an earlier release installed the same unsafe --mark', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })
   await admin.query('CREATE UNIQUE INDEX once ON box (k, state)')
@@ -499,17 +505,17 @@ it('only warns about an unsafe mark that an earlier release accepted', async () 
 
 it.skipIf(isMysql).each([
   [
-    'applies it despite a unique index on pending rows',
+    'updates rows despite a partial unique index on pending rows',
     'CREATE UNIQUE INDEX ON box (k) WHERE sent_at IS NULL',
     [true, true],
   ],
   [
-    'applies it despite a unique index with the column in INCLUDE',
+    'updates rows despite a unique index with the marked column in INCLUDE',
     'CREATE UNIQUE INDEX ON box (k) INCLUDE (sent_at) WHERE false',
     [true, true],
   ],
   [
-    'applies it despite a rule that sends a notification',
+    'updates rows despite a rule that sends a notification',
     'CREATE RULE tell AS ON UPDATE TO box DO ALSO NOTIFY changed',
     [true, true],
   ],
@@ -524,7 +530,7 @@ it.skipIf(isMysql).each([
     [false, false],
   ],
   [
-    "applies it despite another role's row-level security policy",
+    "updates rows despite another role's row-level security policy",
     `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box USING (true);
      CREATE POLICY poller ON box TO pg_monitor USING (sent_at IS NULL)`,
     [true, true],
@@ -535,7 +541,7 @@ it.skipIf(isMysql).each([
     [false, false],
   ],
   [
-    'applies it if one of two permissive policies allows it',
+    'updates rows that one of two permissive row-level security policies allows',
     `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box TO $service USING (k IS NOT NULL);
      CREATE POLICY pending ON box FOR SELECT USING (sent_at IS NULL)`,
     [true, true],
@@ -546,7 +552,7 @@ it.skipIf(isMysql).each([
      CREATE POLICY pending ON box AS RESTRICTIVE FOR INSERT WITH CHECK (sent_at IS NULL)`,
     [false, false],
   ],
-])('accepts a mark and %s', async (_, sql, marked) => {
+])('--mark %s', async (_, sql, marked) => {
   await rig.createTable(columns)
   await admin.script(sql.replace('$service', rig.user))
 
@@ -560,7 +566,7 @@ it
   .each([
     'CREATE UNIQUE INDEX once ON box_1 (k, sent_at) WHERE sent_at IS NOT NULL',
     'ALTER TABLE box_1 ADD CONSTRAINT once EXCLUDE (k WITH =, sent_at WITH =)',
-  ])('rejects a mark after %s', async (sql) => {
+  ])("adopt rejects a --mark that could violate a partition's constraint (%s)", async (sql) => {
   await admin.script(`CREATE TABLE box (id int PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
     CREATE TABLE box_1 PARTITION OF box DEFAULT; ${sql}`)
   await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could violate the .* once of/)
@@ -580,7 +586,7 @@ it.skipIf(isMysql).each([
   ['box_2 (k)', 'box_1 (k, sent_at)'],
   ['box_2 (k)', 'box (k, sent_at)'],
   ['box_1 (k)', 'box_2 (k, sent_at)'],
-])("doesn't rely on a unique key on %s to rule out conflicts on %s", async (...keys) => {
+])("adopt doesn't use a unique key on %s to rule out --mark conflicts on %s", async (...keys) => {
   await createPartitions(keys)
   expect(await adopt('sent_at = now()')).toMatchObject({
     code: 2,
@@ -592,18 +598,18 @@ it.skipIf(isMysql).each([
   { location: 'the root table', keys: ['box (k)', 'box_1a (k, sent_at)'] },
   { location: 'the parent partition', keys: ['box_1 (k)', 'box_1a (k, sent_at)'] },
   { location: 'each leaf partition', keys: ['box_1a (k)', 'box_1a (k, sent_at)', 'box_2 (k)', 'box_2 (k, sent_at)'] },
-])(
-  'relies on a unique key to rule out conflicts in its partition and subpartitions (key on $location)',
-  async ({ keys }) => {
-    await createPartitions(keys)
-    await rig.adopt({ mark: 'sent_at = now()' })
-    expect(await write('a', 'b')).toEqual([true, true])
+])('adopt accepts --mark if a stricter unique key on $location rules out conflicts', async ({ keys }) => {
+  await createPartitions(keys)
+  await rig.adopt({ mark: 'sent_at = now()' })
+  expect(await write('a', 'b')).toEqual([true, true])
+})
+
+it.skipIf(isMysql)(
+  '--mark skips a row if it would violate a NOT NULL constraint that exists only on a partition',
+  async () => {
+    await admin.script(`CREATE TABLE box (id serial PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
+    CREATE TABLE box_1 PARTITION OF box (state NOT NULL) DEFAULT`)
+    await rig.adopt({ mark: 'state = k' })
+    expect(await write('sent', null)).toEqual([true, false])
   },
 )
-
-it.skipIf(isMysql)('respects a NOT NULL constraint that exists only on a partition', async () => {
-  await admin.script(`CREATE TABLE box (id serial PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
-    CREATE TABLE box_1 PARTITION OF box (state NOT NULL) DEFAULT`)
-  await rig.adopt({ mark: 'state = k' })
-  expect(await write('sent', null)).toEqual([true, false])
-})

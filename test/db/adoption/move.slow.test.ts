@@ -30,7 +30,7 @@ const interrupt = (): never => {
   throw new Error('interrupted')
 }
 
-it.each(connections)('sends each new row once, after the pending rows (%s)', async (through) => {
+it.each(connections)('rows inserted during a backfill are sent once, after the pending rows (%s)', async (through) => {
   await rig.createTable()
   const service = await rig.service()
   await write(service, 250)
@@ -53,7 +53,7 @@ it.each(connections)('sends each new row once, after the pending rows (%s)', asy
   ).toEqual([])
 })
 
-it('resumes after an interruption at any statement without relying on a mark or retained events', async () => {
+it('an interrupted backfill resumes without duplicates even if --mark is omitted and sent events are cleaned up', async () => {
   await rig.createTable()
   const service = await rig.service()
   await write(service, 3)
@@ -99,7 +99,7 @@ it('resumes after an interruption at any statement without relying on a mark or 
   expect(await rig.events()).toMatchObject([{ sourceId: String(4 + runs), aggregate_id: 'k' }])
 })
 
-it('waits for an open transaction and backfills its row without blocking other writers', async () => {
+it('adopt waits for an open transaction and backfills its row while other writers continue', async () => {
   await rig.createTable()
   const [slowWriter, service] = [await rig.service(), await rig.service()]
   await slowWriter.query('BEGIN')
@@ -115,27 +115,30 @@ it('waits for an open transaction and backfills its row without blocking other w
   expect(await rig.sourceIds()).toEqual(['1', '2'])
 })
 
-it.each(connections)("doesn't finish a backfill until a transaction with a held row commits (%s)", async (through) => {
-  await rig.createTable()
-  const [slowWriter, service] = [await rig.service(), await rig.service()]
-  await write(service)
-  let waits = 0
-  let isDone = false
-  const before = once(isSending, () => slowWriter.query('BEGIN').then(() => write(slowWriter)))
+it.each(connections)(
+  "a backfill doesn't finish while a row inserted during the backfill is uncommitted (%s)",
+  async (through) => {
+    await rig.createTable()
+    const [slowWriter, service] = [await rig.service(), await rig.service()]
+    await write(service)
+    let waits = 0
+    let isDone = false
+    const before = once(isSending, () => slowWriter.query('BEGIN').then(() => write(slowWriter)))
 
-  const adopted = rig.adopt(ordered, { before, through, onWait: () => waits++ }).finally(() => (isDone = true))
-  await expect.poll(() => waits > 0 || isDone).toBe(true)
-  await write(service, 1, "'other'")
-  await expect.poll(() => rig.sourceIds()).toEqual(['1', '3'])
-  await slowWriter.query('COMMIT')
-  await adopted
+    const adopted = rig.adopt(ordered, { before, through, onWait: () => waits++ }).finally(() => (isDone = true))
+    await expect.poll(() => waits > 0 || isDone).toBe(true)
+    await write(service, 1, "'other'")
+    await expect.poll(() => rig.sourceIds()).toEqual(['1', '3'])
+    await slowWriter.query('COMMIT')
+    await adopted
 
-  expect(await rig.sourceIds()).toEqual(['1', '3', '2'])
-})
+    expect(await rig.sourceIds()).toEqual(['1', '3', '2'])
+  },
+)
 
 // Slow batches shrink until no rows remain held between them.
 it.each([0, 600])(
-  "finishes a backfill even if rows arrive as fast as they're sent (%i ms delay per batch)",
+  "a backfill finishes even if rows arrive as fast as they're sent (%i ms delay per batch)",
   async (delayMs) => {
     await rig.createTable()
     const service = await rig.service()
@@ -170,18 +173,21 @@ it.each([0, 600])(
   },
 )
 
-it.each(connections)('unblocks writers if the command freezes while holding their lock (%s)', async (through) => {
-  await rig.createTable()
-  const service = await rig.service()
-  const before = once(
-    (sql) => sql.includes('changed_at'),
-    () => write(service),
-  )
+it.each(connections)(
+  'an INSERT still completes if adopt freezes while holding the lock that blocks writers (%s)',
+  async (through) => {
+    await rig.createTable()
+    const service = await rig.service()
+    const before = once(
+      (sql) => sql.includes('changed_at'),
+      () => write(service),
+    )
 
-  await rig.adopt(ordered, { before, through })
+    await rig.adopt(ordered, { before, through })
 
-  expect(await rig.sourceIds()).toEqual(['1'])
-})
+    expect(await rig.sourceIds()).toEqual(['1'])
+  },
+)
 
 const uuid = (digit: number): string => `00000000-0000-4000-8000-00000000000${digit}`
 const buildInsert = (column: string, value: string): string =>
@@ -195,62 +201,71 @@ it.each([
   ['pending', 'id', buildInsert('id', uuid(2))],
   ['pending', 'lock', `UPDATE box SET payload = '[]' WHERE id = '${uuid(2)}'`],
   ['held', 'ordering key', buildInsert('ordering_key', 'b')],
-])("backs off during a backfill if a service's transaction holds a %s row's %s", async (kind, subject, lockingSql) => {
-  await admin.query('CREATE TABLE box (id char(36) PRIMARY KEY, event_type text, k text, payload text, sent boolean)')
-  const insert = () =>
-    admin.query(`INSERT INTO box VALUES ('${uuid(1)}', 'A', 'a', '{}', false), ('${uuid(2)}', 'A', 'b', '{}', false)`)
-  if (!rig.isMysql) {
-    await admin.query(`GRANT USAGE ON SCHEMA outbox TO ${rig.user}`)
-  }
-  await admin.query(`GRANT INSERT ON outbox.events TO ${rig.user}`)
+])(
+  "a backfill backs off instead of deadlocking if a service's transaction holds a %s row's %s",
+  async (kind, subject, lockingSql) => {
+    await admin.query('CREATE TABLE box (id char(36) PRIMARY KEY, event_type text, k text, payload text, sent boolean)')
+    const insert = () =>
+      admin.query(`INSERT INTO box VALUES ('${uuid(1)}', 'A', 'a', '{}', false), ('${uuid(2)}', 'A', 'b', '{}', false)`)
+    if (!rig.isMysql) {
+      await admin.query(`GRANT USAGE ON SCHEMA outbox TO ${rig.user}`)
+    }
+    await admin.query(`GRANT INSERT ON outbox.events TO ${rig.user}`)
 
-  const service = await rig.service()
-  if (kind === 'pending') {
-    await insert()
-  }
-  const hold = once(kind === 'pending' ? isListing : (sql) => sql.includes('AS newest'), async () => {
-    if (kind === 'held') {
+    const service = await rig.service()
+    if (kind === 'pending') {
       await insert()
     }
-    await service.query('BEGIN')
-    await service.query(lockingSql)
-  })
+    const hold = once(kind === 'pending' ? isListing : (sql) => sql.includes('AS newest'), async () => {
+      if (kind === 'held') {
+        await insert()
+      }
+      await service.query('BEGIN')
+      await service.query(lockingSql)
+    })
 
-  // InnoDB locks the neighbor of a deleted key that's reinserted, so each test uses different keys.
-  const map = ['ordering_key=k', ...(subject === 'idempotency key' ? [`idempotency_key=CONCAT('${subject} ', k)`] : [])]
-  // A batch that started sending both rows would wait until it deadlocked with the service or timed out.
-  let sendsBothRows = false
-  const before = (sql: string): unknown => {
-    sendsBothRows ||= /AS outcome[^]*position > 0 AND position <= 2|release_held_rows\w*\(.*, 100\)/.test(sql)
-    return hold(sql)
-  }
-  const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before })
-
-  await expect.poll(() => rig.sourceIds(), { timeout: 15_000 }).toEqual([uuid(1)])
-  // PostgreSQL backs off within that statement.
-  expect(rig.isMysql && sendsBothRows).toBe(false)
-
-  await service.query(buildInsert('ordering_key', 'a'))
-  await service.query('ROLLBACK')
-  await adopted
-  expect(await rig.sourceIds()).toEqual([uuid(1), uuid(2)])
-})
-
-it.skipIf(rig.isMysql)('holds new rows in order on a database copy with reset sequences', async () => {
-  await rig.createTable()
-  const before = once(isListing, async () => {
-    for (const key of ["'k'", "'k'", 'NULL']) {
-      await admin.query('ALTER SEQUENCE outbox.held_rows_position_seq RESTART')
-      await write(admin, 1, key)
+    // InnoDB locks the neighbor of a deleted key that's reinserted, so each test uses different keys.
+    const map = [
+      'ordering_key=k',
+      ...(subject === 'idempotency key' ? [`idempotency_key=CONCAT('${subject} ', k)`] : []),
+    ]
+    // A batch that started sending both rows would wait until it deadlocked with the service or timed out.
+    let sendsBothRows = false
+    const before = (sql: string): unknown => {
+      sendsBothRows ||= /AS outcome[^]*position > 0 AND position <= 2|release_held_rows\w*\(.*, 100\)/.test(sql)
+      return hold(sql)
     }
-  })
+    const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before })
 
-  await rig.adopt(ordered, { before })
+    await expect.poll(() => rig.sourceIds(), { timeout: 15_000 }).toEqual([uuid(1)])
+    // PostgreSQL backs off within that statement.
+    expect(rig.isMysql && sendsBothRows).toBe(false)
 
-  expect(await rig.sourceIds()).toEqual(['3', '1', '2'])
-})
+    await service.query(buildInsert('ordering_key', 'a'))
+    await service.query('ROLLBACK')
+    await adopted
+    expect(await rig.sourceIds()).toEqual([uuid(1), uuid(2)])
+  },
+)
 
-it('sends each row once when two commands run concurrently', async () => {
+it.skipIf(rig.isMysql)(
+  'rows inserted during a backfill stay in order within their key even if the held_rows sequence is reset',
+  async () => {
+    await rig.createTable()
+    const before = once(isListing, async () => {
+      for (const key of ["'k'", "'k'", 'NULL']) {
+        await admin.query('ALTER SEQUENCE outbox.held_rows_position_seq RESTART')
+        await write(admin, 1, key)
+      }
+    })
+
+    await rig.adopt(ordered, { before })
+
+    expect(await rig.sourceIds()).toEqual(['3', '1', '2'])
+  },
+)
+
+it('each row is sent once when two adopt commands run concurrently', async () => {
   await rig.createTable()
   await write(await rig.service(), 400)
   const results = await Promise.all([rig.adopt(ordered), rig.adopt(ordered)])
@@ -259,7 +274,7 @@ it('sends each row once when two commands run concurrently', async () => {
   expect(results.reduce((sum, { totals }) => sum + (totals?.sent ?? 0) + (totals?.duplicate ?? 0), 0)).toBe(400)
 })
 
-it('forwards each row once while the mapping is replaced', async () => {
+it('each new row is forwarded once while adopt is changing the --map options', async () => {
   await rig.createTable()
   const service = await rig.service()
 
@@ -275,7 +290,7 @@ it('forwards each row once while the mapping is replaced', async () => {
   expect([events[0]?.event_type, events.at(-1)?.event_type]).toEqual(['A', 'B'])
 })
 
-it('skips and counts rows that an old poller sends during the backfill', async () => {
+it('a backfill skips and counts rows that the old poller marks or deletes first', async () => {
   await rig.createTable()
   const service = await rig.service()
   await write(service, 4)
@@ -288,7 +303,7 @@ it('skips and counts rows that an old poller sends during the backfill', async (
   expect(await rig.sourceIds()).toEqual(['3', '4'])
 })
 
-it('sends held rows when an unfinished backfill is undone and the rest on the next adoption', async () => {
+it('no row is lost or duplicated if a table is adopted again after --undo cancels an unfinished backfill', async () => {
   await rig.createTable()
   const service = await rig.service()
   await write(service, 2)
@@ -309,7 +324,7 @@ it('sends held rows when an unfinished backfill is undone and the rest on the ne
   expect(await rig.sourceIds()).toEqual(['3', '1', '2', '4'])
 })
 
-it('backfills only unforwarded rows when --pending is added later', async () => {
+it('adopt backfills only unforwarded rows when --pending is added later', async () => {
   await rig.createTable()
   await write(admin)
 
@@ -321,7 +336,7 @@ it('backfills only unforwarded rows when --pending is added later', async () => 
   expect(await rig.sourceIds()).toEqual(['2', '1'])
 })
 
-it('requires a sort order to backfill ordered rows with UUID keys', async () => {
+it('a backfill with ordering keys requires --order-by or created_at if the primary key is a UUID', async () => {
   await admin.query(
     `CREATE TABLE box (id ${on('uuid', 'BINARY(16)')} PRIMARY KEY, event_type text, payload text, at date)`,
   )

@@ -7,7 +7,7 @@ const { admin, on, isMysql } = rig
 const insert = `INSERT INTO box (event_type, k, payload) VALUES ('A', 'k', '{}')`
 const uuid = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d'
 
-it("forwards and marks a row within the service's transaction without outbox privileges", async () => {
+it("a row is forwarded and marked in the service's transaction even if the service has no outbox privileges", async () => {
   await rig.createTable()
   await rig.adopt({ map: ['ordering_key=k'], mark: 'sent = true' })
   const service = await rig.service()
@@ -26,7 +26,7 @@ it("forwards and marks a row within the service's transaction without outbox pri
   expect(await admin.query('SELECT id FROM box WHERE NOT sent')).toEqual([])
 })
 
-it("doesn't change an INSERT's generated ID, row count or warnings", async () => {
+it("adopting a table doesn't change an INSERT's generated ID, row count or warnings", async () => {
   await rig.createTable()
   const service = await rig.service()
   const observe = async (): Promise<unknown[]> => {
@@ -60,7 +60,7 @@ it("doesn't change an INSERT's generated ID, row count or warnings", async () =>
   expect(await rig.events()).toHaveLength(8)
 })
 
-it("doesn't forward a row that the INSERT skips or turns into an update", async () => {
+it("a row isn't forwarded if the INSERT skips it or turns it into an update", async () => {
   await rig.createTable()
   await rig.adopt({ mark: 'sent = true' })
   const service = await rig.service()
@@ -78,7 +78,7 @@ it("doesn't forward a row that the INSERT skips or turns into an update", async 
 })
 
 it.each(on(['default'], ['DEFAULT', "''"]))(
-  'stores every invalid event as a refused row with sql_mode %s',
+  'invalid rows are saved in refused_rows without failing the INSERT (sql_mode %s)',
   async (mode) => {
     const validRow = { event_type: 'A', payload: '{}' }
     const longText = 'é'.repeat(128)
@@ -125,7 +125,7 @@ it.each(on(['default'], ['DEFAULT', "''"]))(
   },
 )
 
-it("saves a refused row's columns if an expression fails or its bytes aren't UTF-8", async () => {
+it("a row's values are saved in refused_rows if a --map expression fails or a column isn't valid UTF-8", async () => {
   await rig.createTable(`event_type ${on('bytea', 'BLOB')}, body text`)
   await rig.adopt({ map: ['payload=CAST(body AS json)'] })
   const service = await rig.service()
@@ -143,7 +143,7 @@ it("saves a refused row's columns if an expression fails or its bytes aren't UTF
   expect(await rig.events()).toMatchObject([{ event_type: 'Ä', payload: '[2]' }])
 })
 
-it('converts binary payloads, null payloads and timestamps to base64, JSON null and UTC', async () => {
+it('the trigger converts binary payloads to base64, NULL payloads to JSON null and timestamps to UTC', async () => {
   await rig.createTable(
     `event_type text, payload ${on('bytea', 'MEDIUMBLOB')}, headers json, created_at ${on('timestamptz', 'TIMESTAMP(3)')}, available_at text`,
   )
@@ -168,7 +168,7 @@ it('converts binary payloads, null payloads and timestamps to base64, JSON null 
   expect(await admin.query(`SELECT id FROM outbox.events WHERE ${times}`)).toHaveLength(2)
 })
 
-it('deduplicates rows by their UUID and refuses a row that reuses it with different content', async () => {
+it('a row that reuses a UUID is skipped if its content matches and refused otherwise', async () => {
   await admin.query(`CREATE TABLE box (id ${on('uuid', 'BINARY(16)')} PRIMARY KEY, event_type text, payload text)`)
   await rig.adopt()
   const service = await rig.service()
@@ -181,7 +181,7 @@ it('deduplicates rows by their UUID and refuses a row that reuses it with differ
   expect(await rig.refused()).toMatchObject([{ event_id: uuid, payload: '[2]', reason: like(/^event_id /) }])
 })
 
-it('assigns distinct event IDs to row IDs reused after TRUNCATE or by another table', async () => {
+it('a row ID that is reused after TRUNCATE or by another table gets a distinct event ID', async () => {
   await rig.createTable()
   await admin.query('CREATE TABLE other_box (id int PRIMARY KEY, event_type text, payload text)')
 
@@ -210,7 +210,7 @@ it('assigns distinct event IDs to row IDs reused after TRUNCATE or by another ta
   expect(first?.id).toMatch(/^[\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-8[\da-f]{3}-[\da-f]{12}$/)
 })
 
-it('passes a lock timeout to the service even if it occurs in an expression', async () => {
+it('a lock timeout in the trigger fails the INSERT instead of creating a refused row', async () => {
   await rig.createTable()
   await admin.query('CREATE TABLE tenants (name text)')
 
@@ -227,7 +227,7 @@ it('passes a lock timeout to the service even if it occurs in an expression', as
   expect([await rig.events(), await rig.refused()]).toEqual([[], []])
 })
 
-it('forwards a row from a transaction whose snapshot predates the adoption', async () => {
+it("a row is forwarded even if its transaction's snapshot predates the adoption", async () => {
   await rig.createTable()
   const service = await rig.service()
   await service.query(on('BEGIN ISOLATION LEVEL REPEATABLE READ', 'START TRANSACTION WITH CONSISTENT SNAPSHOT'))
@@ -240,7 +240,7 @@ it('forwards a row from a transaction whose snapshot predates the adoption', asy
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
-it('reports table changes in doctor without failing an INSERT', async () => {
+it('doctor reports schema changes to an adopted table while INSERTs keep succeeding', async () => {
   await rig.createTable('event_type varchar(20), payload text, sent boolean NOT NULL DEFAULT false')
   await rig.adopt({ mark: 'sent = true' })
   const service = await rig.service()
@@ -272,7 +272,7 @@ it('reports table changes in doctor without failing an INSERT', async () => {
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })
 
-it('refuses a row after its payload column is dropped, even in a session that wrote earlier', async () => {
+it('a row is saved in refused_rows after the payload column is dropped, even if its session has already run the trigger', async () => {
   await rig.createTable()
   await rig.adopt()
   await admin.query(insert)
@@ -282,7 +282,7 @@ it('refuses a row after its payload column is dropped, even in a session that wr
   expect(await rig.refused()).toMatchObject([{ source_id: '2' }])
 })
 
-it.skipIf(isMysql)("doesn't allocate a subtransaction ID per row", async () => {
+it.skipIf(isMysql)("the trigger doesn't allocate a subtransaction ID per row", async () => {
   await rig.createTable()
   await rig.adopt({ map: ['ordering_key=k', 'event_version=1 / (id % 2)'], mark: 'sent = true' })
   const service = await rig.service()
@@ -297,7 +297,7 @@ it.skipIf(isMysql)("doesn't allocate a subtransaction ID per row", async () => {
 })
 
 it.skipIf(isMysql)(
-  'runs expressions as the service and prevents it from attaching the trigger to another table',
+  "a service can't gain privileges through --map expressions or by attaching forward_row to its own table",
   async () => {
     await rig.createTable()
     await admin.script(`GRANT CREATE ON SCHEMA public TO ${rig.user};
@@ -319,7 +319,7 @@ it.skipIf(isMysql)(
   },
 )
 
-it.skipIf(isMysql)('forwards rows from partitions added after the adoption', async () => {
+it.skipIf(isMysql)('rows are forwarded from partitions created after the table was adopted', async () => {
   await admin.script(`GRANT CREATE ON SCHEMA public TO ${rig.user}`)
   const service = await rig.service()
   await service.script(`CREATE TABLE box (id int, day date, event_type text, payload json, sent boolean, PRIMARY KEY (id, day)) PARTITION BY LIST (day);
@@ -336,7 +336,7 @@ it.skipIf(isMysql)('forwards rows from partitions added after the adoption', asy
 })
 
 it.skipIf(isMysql)(
-  'works on a database copy with reset sequences and has its privileges restored by a migration',
+  'INSERTs keep working on a database copy that has reset sequences and needs migrate to restore its grants',
   async () => {
     await rig.createTable()
     await rig.adopt()

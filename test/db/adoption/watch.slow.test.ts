@@ -96,7 +96,7 @@ const changes: readonly (readonly [name: string, sql: string | null, problem: st
 ]
 
 it.each(changes.filter(([, sql]) => sql !== null))(
-  'the monitor detects whether an adoption still works after %s',
+  "the monitor correctly reports an adopted table's health after %s",
   async (_, sql, problem) => {
     dropLater('other')
     await rig.createTable()
@@ -112,7 +112,7 @@ it.each(changes.filter(([, sql]) => sql !== null))(
   },
 )
 
-it('reports a swapped-in table until adopting it again sends the missed rows', async () => {
+it('the monitor and status report that an adopted table was replaced until adopt is rerun', async () => {
   dropLater('other')
   await rig.createTable()
 
@@ -128,7 +128,7 @@ it('reports a swapped-in table until adopting it again sends the missed rows', a
   expect(await readStatus()).not.toContain('adopt')
 })
 
-it('reports a backfill only if it has stalled, regardless of how long rows are held', async () => {
+it('the monitor reports a backfill only if it has stalled, regardless of how long new rows have waited', async () => {
   await rig.createTable()
   await write()
   const interruptAdoption = (part: string) =>
@@ -158,48 +158,54 @@ it('reports a backfill only if it has stalled, regardless of how long rows are h
   expect(await runMonitor()).toEqual([])
 })
 
-it.skipIf(isMysql)('checks every partition even if the table is locked and the search path is empty', async () => {
-  await admin.script(`CREATE DOMAIN kind AS text;
+it.skipIf(isMysql)(
+  "the monitor checks a partition's triggers without waiting for a table lock or relying on search_path",
+  async () => {
+    await admin.script(`CREATE DOMAIN kind AS text;
     CREATE TABLE box (id int, event_type kind, payload text) PARTITION BY LIST (id);
     CREATE TABLE box_1 PARTITION OF box DEFAULT`)
-  await rig.adopt()
-  await admin.script('BEGIN; LOCK TABLE box')
-  expect(await runMonitor().finally(() => admin.query('COMMIT'))).toEqual([])
+    await rig.adopt()
+    await admin.script('BEGIN; LOCK TABLE box')
+    expect(await runMonitor().finally(() => admin.query('COMMIT'))).toEqual([])
 
-  await admin.query('ALTER TABLE box_1 DISABLE TRIGGER ALL')
-  expect(await runMonitor()).toEqual([like('has a missing or disabled trigger'), 1])
-})
+    await admin.query('ALTER TABLE box_1 DISABLE TRIGGER ALL')
+    expect(await runMonitor()).toEqual([like('has a missing or disabled trigger'), 1])
+  },
+)
 
-it.runIf(isMysql)("suggests a GRANT if the user who ran the migration can't see the table", async () => {
-  await rig.createTable()
-  await rig.adopt()
-  const name = `outbox.${mysqlRoutines.describe_adopted_table}`
-  const [{ 'Create Function': original }] = (await admin.query(`SHOW CREATE FUNCTION ${name}`)) as [
-    { 'Create Function': string },
-  ]
-  const defineAs = async (user: string) => {
-    await admin.query(`DROP FUNCTION ${name}`)
-    await admin.query(original.replace(/DEFINER=\S+ FUNCTION [^(]+/, `DEFINER=${user} FUNCTION ${name}`))
-    await admin.query(`GRANT EXECUTE ON FUNCTION ${name} TO outbox_monitor, outbox_operator`)
-  }
+it.runIf(isMysql)(
+  "status and doctor suggest a GRANT if the user who ran the migration can't see the adopted table",
+  async () => {
+    await rig.createTable()
+    await rig.adopt()
+    const name = `outbox.${mysqlRoutines.describe_adopted_table}`
+    const [{ 'Create Function': original }] = (await admin.query(`SHOW CREATE FUNCTION ${name}`)) as [
+      { 'Create Function': string },
+    ]
+    const defineAs = async (user: string) => {
+      await admin.query(`DROP FUNCTION ${name}`)
+      await admin.query(original.replace(/DEFINER=\S+ FUNCTION [^(]+/, `DEFINER=${user} FUNCTION ${name}`))
+      await admin.query(`GRANT EXECUTE ON FUNCTION ${name} TO outbox_monitor, outbox_operator`)
+    }
 
-  await defineAs(operator)
-  onTestFinished(() => defineAs('CURRENT_USER'))
+    await defineAs(operator)
+    onTestFinished(() => defineAs('CURRENT_USER'))
 
-  const fix = `grant REFERENCES and TRIGGER on it to ${operator}@%`
-  expect(await runMonitor()).toEqual([like('is hidden'), 1])
-  expect(await readStatus()).toContain(fix)
-  expect(await rig.adoptionCheck()).toMatchObject({
-    ok: false,
-    text: like('the monitor cannot verify'),
-    help: like(fix),
-  })
+    const fix = `grant REFERENCES and TRIGGER on it to ${operator}@%`
+    expect(await runMonitor()).toEqual([like('is hidden'), 1])
+    expect(await readStatus()).toContain(fix)
+    expect(await rig.adoptionCheck()).toMatchObject({
+      ok: false,
+      text: like('the monitor cannot verify'),
+      help: like(fix),
+    })
 
-  await admin.query(`GRANT REFERENCES, TRIGGER ON box TO ${operator}`)
-  expect(await runMonitor()).toEqual([])
-})
+    await admin.query(`GRANT REFERENCES, TRIGGER ON box TO ${operator}`)
+    expect(await runMonitor()).toEqual([])
+  },
+)
 
-it('reports rows that still look pending in doctor unless --where excludes them', async () => {
+it('doctor reports rows that still match --pending unless --where excludes them', async () => {
   await rig.createTable()
   await rig.adopt({ ...marked, where: "event_type = 'A'" })
   await write()

@@ -10,7 +10,7 @@ const write = (...keys: string[]) =>
   admin.query(`INSERT INTO box (event_type, payload, k) VALUES ${keys.map((k) => `('A', '{}', '${k}')`).join()}`)
 const fallibleCondition = `CAST(k AS ${on('integer', 'SIGNED')}) = 1`
 
-describe('the --where condition', () => {
+describe('adopt --where', () => {
   const options = ['--pending', 'NOT sent', '--mark', 'sent = true']
 
   /** Adopts a table with rows a, b and c, adds a condition for a using a script, and writes the three rows again. */
@@ -23,7 +23,7 @@ describe('the --where condition', () => {
     await write('a', 'b', 'c')
   }
 
-  it('can be added in a script', async () => {
+  it('can be added to an adopted table using the --print script', async () => {
     await addConditionByScript()
     expect(await rig.sourceIds()).toEqual(['1', '4'])
   })
@@ -45,14 +45,14 @@ describe('the --where condition', () => {
   })
 })
 
-describe('validating the --where condition', () => {
-  it('rejects a column that has no value until the row is stored', async () => {
+describe('adopt --where validation', () => {
+  it('rejects a generated or AUTO_INCREMENT column', async () => {
     await rig.createTable('event_type text, payload text, size int GENERATED ALWAYS AS (length(payload)) STORED')
     await expect(rig.adopt({ where: 'size > 1' })).rejects.toThrow(/--where reads size.*length/)
     expect((await adopt('--where', 'id > 1', '--dry-run')).code).toBe(isMysql ? 2 : 0)
   })
 
-  it('accepts a subquery whose columns have the same names as generated columns', async () => {
+  it("accepts a subquery whose column names match the adopted table's generated columns", async () => {
     await rig.createTable('event_type text, payload text, size int GENERATED ALWAYS AS (length(payload)) STORED')
     await admin.query('CREATE TABLE kinds (id varchar(9), size int)')
     onTestFinished(() => admin.query('DROP TABLE kinds').then(() => undefined))
@@ -88,7 +88,7 @@ describe('validating the --where condition', () => {
     expect(await rig.sourceIds()).toEqual(['2'])
   })
 
-  it('warns and checks the columns against all rows if the condition fails or matches nothing', async () => {
+  it('warns and validates the mapping against all rows if the condition raises an error or matches nothing', async () => {
     await rig.createTable('event_type text, k text, payload text, headers text')
     const getWarnings = async (where: string) =>
       (await planAdoption(await rig.contextOf(), { table: 'box', where })).warnings
@@ -101,8 +101,8 @@ describe('validating the --where condition', () => {
   })
 })
 
-describe('a --where condition that fails for some rows', () => {
-  it('is rejected if it fails for a pending row', async () => {
+describe('when --where raises an error for some rows', () => {
+  it('adopt fails if one of those rows matches --pending', async () => {
     await rig.createTable()
     await write('x', '1', '2')
 
@@ -117,7 +117,7 @@ describe('a --where condition that fails for some rows', () => {
     })
   })
 
-  it('keeps a new row as a refused row if the condition fails for it', async () => {
+  it('a new row that causes the error is saved as a refused row and can be sent later', async () => {
     await rig.createTable()
     await write('x', '1', '2')
 
@@ -129,7 +129,7 @@ describe('a --where condition that fails for some rows', () => {
     expect(await rig.sourceIds()).toEqual(['2', '4'])
   })
 
-  it('keeps new rows and reports the condition after its column is dropped', async () => {
+  it('doctor fails and new rows are saved as refused rows if the cause is a dropped column', async () => {
     await rig.createTable()
     await rig.adopt({ where: fallibleCondition })
     await admin.query('ALTER TABLE box DROP COLUMN k')
@@ -142,7 +142,7 @@ describe('a --where condition that fails for some rows', () => {
   it.each([
     ['the pending rows are listed', 'ROW_NUMBER'],
     ['the first batch', 'THEN NULL ELSE 1'],
-  ])("doesn't stop the backfill if it fails for rows written before %s", async (_, statement) => {
+  ])('the backfill completes if those rows are written just before %s', async (_, statement) => {
     await rig.createTable()
     await write('1', '1', '2', '1')
     await admin.query(on('ANALYZE box', 'ANALYZE TABLE box'))
@@ -172,20 +172,23 @@ describe('a --where condition that fails for some rows', () => {
   })
 })
 
-describe('marking the matching rows', () => {
-  it.each(['PRIMARY KEY', 'NULL'])('validates the mark only on matching rows if the ID column is %s', async (key) => {
-    await admin.query(`CREATE TABLE box (id int ${key}, event_type text, payload text, k text, sent boolean,
+describe('adopt with --where and --mark', () => {
+  it.each(['PRIMARY KEY', 'NULL'])(
+    'validates --mark only against rows that match --where (ID column declared %s)',
+    async (key) => {
+      await admin.query(`CREATE TABLE box (id int ${key}, event_type text, payload text, k text, sent boolean,
     CHECK (k = 'ours' OR NOT sent))`)
-    await admin.query(`INSERT INTO box (id, k) VALUES (1, 'theirs'), (2, 'ours'), (3, 'theirs')`)
-    const tryMark = (k: string) => rig.dryRun({ where: `k = '${k}'`, mark: 'sent = true' })
+      await admin.query(`INSERT INTO box (id, k) VALUES (1, 'theirs'), (2, 'ours'), (3, 'theirs')`)
+      const tryMark = (k: string) => rig.dryRun({ where: `k = '${k}'`, mark: 'sent = true' })
 
-    await expect(tryMark('ours')).resolves.toMatchObject({ checked: 1 })
-    await expect(tryMark('nobody')).resolves.toMatchObject({ checked: 0 })
-    await expect(tryMark('theirs')).rejects.toThrow('--mark fails')
-  })
+      await expect(tryMark('ours')).resolves.toMatchObject({ checked: 1 })
+      await expect(tryMark('nobody')).resolves.toMatchObject({ checked: 0 })
+      await expect(tryMark('theirs')).rejects.toThrow('--mark fails')
+    },
+  )
 
   it.skipIf(isMysql)(
-    'evaluates each row in a partition separately despite skipped rows and nested inserts',
+    "forwards only a partition's matching rows despite ON CONFLICT DO NOTHING and nested INSERTs",
     async () => {
       await admin.script(`CREATE TABLE box (id int PRIMARY KEY, event_type text DEFAULT 'A', payload text DEFAULT '{}', sent boolean)
       PARTITION BY RANGE (id);

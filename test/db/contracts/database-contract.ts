@@ -58,7 +58,7 @@ export function describeDatabase(name: string, { database, dropReply }: Database
     })
     afterAll(() => database.close())
 
-    test('returns each value with the type that the interface specifies', async () => {
+    test('returns integer, bigint, boolean, NULL, JSON and decimal values as the expected JavaScript types', async () => {
       const row = { id: -1, big: 2n ** 63n - 1n, flag: true, note: null }
       await run(database, `INSERT INTO ledger VALUES (:id, :big, :flag, :note, '[9007199254740993]')`, row)
       expect(await run(database, 'SELECT ledger.*, 1.50 AS price FROM ledger')).toEqual([
@@ -91,7 +91,7 @@ export function describeDatabase(name: string, { database, dropReply }: Database
       expect(inspect(error)).not.toContain('s3cret')
     })
 
-    test("retries a statement after a lost response only if it's repeatable", async () => {
+    test('retries a statement after a lost response only if the statement is marked repeatable', async () => {
       dropReply('INSERT')
       await expect(insert(database, 1)).rejects.toMatchObject({ kind: 'ambiguous' })
       expect(await readIds()).toEqual([1])
@@ -102,7 +102,7 @@ export function describeDatabase(name: string, { database, dropReply }: Database
       })
     })
 
-    test('makes changes visible only on commit and rejects later statements', async () => {
+    test("makes a transaction's changes visible only on commit and rejects statements after the commit", async () => {
       const transaction = await database.begin()
       await Promise.all([insert(transaction, 1), insert(transaction, 2)])
       expect(await readIds()).toEqual([])

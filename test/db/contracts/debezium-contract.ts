@@ -54,7 +54,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
     return terminal.outText()
   }
 
-  describe('the hand_over trigger', () => {
+  describe('the hand_over trigger for Debezium', () => {
     beforeEach(async () => {
       for (const table of ['events', 'queue', 'leases', 'receipts', 'seen']) {
         await rig.query(`DELETE FROM outbox.${table}`)
@@ -65,7 +65,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       await Promise.all([writer.query('ROLLBACK'), otherWriter.query('ROLLBACK')])
     })
 
-    it('hands over routed events so that cleanup waits only for the other destinations', async () => {
+    it('hands matching events to Debezium so that cleanup waits only for their other destinations', async () => {
       await rig.deploy({ cdc, queue }, [
         { eventType: 'Made', to: ['cdc', 'queue'] },
         { eventType: '*', to: 'queue' },
@@ -90,7 +90,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       { format: 'raw', contentType: 'application/vnd.shop+json' },
       { ownHeaders: false },
       { tombstones: true },
-    ] as const)('leaves all events of a destination with the options %j to the relay', async (options) => {
+    ] as const)('leaves events queued for the relay if their destination has the options %j', async (options) => {
       await rig.deploy({ cdc: { ...cdc, ...options }, plain: { ...cdc, topic: 'plain' } })
       const written = await rig.write('Made', 'k', 2)
 
@@ -98,7 +98,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(ids(await rig.claim('cdc'))).toEqual(written)
     })
 
-    it("isn't recreated from stale settings after a deployment that ran while it was missing", async () => {
+    it("isn't recreated with stale settings if the destination changed while the trigger was missing", async () => {
       await rig.query(`DROP TRIGGER ${rig.engine === 'mysql' ? 'outbox.hand_over' : 'hand_over ON outbox.events'}`)
       await rig.deploy({ cdc: { ...cdc, tombstones: true } })
       const deadline = deadlineAfter(systemClock, 60_000)
@@ -143,7 +143,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       },
     )
 
-    it("leaves events that it can't encode to the relay", async () => {
+    it('leaves events with an unsupported header, size or timestamp queued for the relay', async () => {
       await rig.deploy({ cdc: { ...cdc, maxBytes: 1024 } })
       const unusualHeaders = [
         '{"a":1}',
@@ -164,13 +164,13 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await rig.claim('cdc')).toHaveLength(unusualHeaders.length + 2)
     })
 
-    it('leaves a scheduled event queued, without blocking its key', async () => {
+    it('skips a scheduled event without blocking later events with the same ordering key', async () => {
       await rig.write('Made', 'k', 1, { inMs: 3_600_000 })
       const due = await rig.write('Made', 'k')
       expect(await takeFeedIds()).toEqual(due)
     })
 
-    it("resumes handing over a key's events only after its queued events are delivered", async () => {
+    it('skips events until earlier queued events with the same ordering key are delivered', async () => {
       const queued = [await insert({ ...LARGE, ordering_key: 'k' }), ...(await rig.write('Made', 'k', 2))]
       const claimed = await rig.claim('cdc')
       expect(ids(claimed)).toEqual(queued)
@@ -180,7 +180,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual(next)
     })
 
-    it('never overtakes a replayed, rerouted or unrouted event', async () => {
+    it('skips an event if a replayed, rerouted or unrouted event with the same ordering key is queued', async () => {
       await rig.deploy({ cdc }, [{ eventType: 'Made', to: 'cdc' }])
       const first = await rig.write('Made', 'replayed')
       await rig.act('replay', { ids: first })
@@ -193,23 +193,26 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual(first)
     })
 
-    it.each(LEVELS)('never overtakes an event that was committed after its snapshot, under %s', async (level) => {
-      const key = randomUUID()
-      await begin(writer, level)
-      await begin(otherWriter, level)
+    it.each(LEVELS)(
+      "preserves order under %s if an earlier event with the same key was queued after the writer's snapshot",
+      async (level) => {
+        const key = randomUUID()
+        await begin(writer, level)
+        await begin(otherWriter, level)
 
-      const large = await insert({ ...LARGE, ordering_key: key }, otherWriter)
-      const writing = writer.write('Made', key, 2)
-      await expect
-        .poll(() => rig.query(rig.dialect.lockWait, [writer.backend]), { interval: rig.dialect.lockWaitEveryMs })
-        .toHaveLength(1)
+        const large = await insert({ ...LARGE, ordering_key: key }, otherWriter)
+        const writing = writer.write('Made', key, 2)
+        await expect
+          .poll(() => rig.query(rig.dialect.lockWait, [writer.backend]), { interval: rig.dialect.lockWaitEveryMs })
+          .toHaveLength(1)
 
-      await otherWriter.query('COMMIT')
-      const later = await writing
-      await writer.query('COMMIT')
+        await otherWriter.query('COMMIT')
+        const later = await writing
+        await writer.query('COMMIT')
 
-      expect(ids(await rig.claim('cdc'))).toEqual([large, ...later])
-    })
+        expect(ids(await rig.claim('cdc'))).toEqual([large, ...later])
+      },
+    )
 
     it.each(LEVELS)("doesn't block or fail unrelated writers or relays under %s", async (level) => {
       await insert({ ...LARGE, ordering_key: 'a' })
@@ -260,7 +263,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await rig.query(sql)).toEqual([])
     })
 
-    it('is restored by the deployment after an interrupted one', async () => {
+    it('resumes handing over events when an interrupted deployment is rerun', async () => {
       await rig.query('DELETE FROM outbox.debezium_destinations')
       await rig.write('Made')
       await rig.deploy({ cdc })
@@ -269,7 +272,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual(restored)
     })
 
-    it('is restored by a migration without a configuration, after an upgrade has dropped it', async () => {
+    it('is recreated from the stored settings after being dropped', async () => {
       await rig.query(
         rig.engine === 'mysql' ? 'DROP TRIGGER outbox.hand_over' : 'DROP TRIGGER hand_over ON outbox.events',
       )
@@ -280,7 +283,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual(restored)
     })
 
-    it('has its events reported as handed to Debezium instead of delivered', async () => {
+    it('causes status, list and show to report an event as "handed to Debezium"', async () => {
       const id = await insert({})
       for (const args of [['status'], ['list'], ['show', id]]) {
         expect(await outbox(...args)).toContain('  handed to Debezium')

@@ -8,7 +8,7 @@ import type { DebeziumRig } from '../../support/database/debezium-rig.js'
 
 /** Tests which topics the relay's role can write to, using the routine that every release calls. */
 export function topicContract(rig: DebeziumRig): void {
-  it("the relay's role writes only to the configured topics and to the heartbeat", async () => {
+  it('the outbox_relay role can write only to configured Debezium topics and the heartbeat topic', async () => {
     const username = `relay_${randomUUID().slice(0, 8)}`
     await rig.query(
       rig.engine === 'mysql'

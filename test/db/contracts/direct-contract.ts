@@ -38,7 +38,7 @@ export function describeDirectConnections(name: string, url: string): void {
     afterEach(() => void vi.restoreAllMocks())
     afterAll(() => observer.close())
 
-    test('keeps a bounded number of connections until it is told to disconnect', async () => {
+    test('reuses at most MAX_CONNECTIONS connections until disconnect() closes them', async () => {
       const { database, proxy } = await openThroughProxy(url)
       await fillPool(database)
       await fillPool(database)
@@ -61,7 +61,7 @@ export function describeDirectConnections(name: string, url: string): void {
       }
     })
 
-    test('cancels only the timed-out statement until closing the database cancels the rest', async () => {
+    test('cancels a timed-out statement but lets other statements run until close()', async () => {
       const database = openForTest(url)
       const [late, other] = [await startSleeping(database), await startSleeping(database)]
       late.expire()
@@ -76,7 +76,7 @@ export function describeDirectConnections(name: string, url: string): void {
       await expect(database.execute(ping)).rejects.toMatchObject({ errorName: 'DatabaseClosed' })
     })
 
-    test('cancels a statement whose own connection hangs', async () => {
+    test('cancels a timed-out statement even if its connection hangs', async () => {
       const { database, proxy } = await openThroughProxy(url)
       const statement = await startSleeping(database)
       proxy.hang('open')
@@ -85,7 +85,7 @@ export function describeDirectConnections(name: string, url: string): void {
       await expect.poll(statement.isRunning).toBe(false)
     })
 
-    test('lets a statement keep running if continueAfterTimeout is set', async () => {
+    test('lets a timed-out statement keep running if continueAfterTimeout is set', async () => {
       const { database, proxy } = await openThroughProxy(url)
       const statement = await startSleeping(database, { continueAfterTimeout: true })
       proxy.hang('open')
@@ -98,7 +98,7 @@ export function describeDirectConnections(name: string, url: string): void {
       await run(observer, isMysql ? 'KILL :id' : 'SELECT pg_terminate_backend(CAST(:id AS integer))', sessions[0])
     })
 
-    test('replaces all connections when one of them hangs', async () => {
+    test('retries on a new connection if every pooled connection hangs', async () => {
       const { database, proxy } = await openThroughProxy(url)
       await fillPool(database)
       proxy.hang('open')
@@ -126,7 +126,7 @@ export function describeDirectConnections(name: string, url: string): void {
       expect(await run(database, 'SELECT 1')).toHaveLength(1)
     })
 
-    test('waits for a server that is down, even with a statement that is not repeatable', async () => {
+    test('keeps reconnecting until the server is back, even for a non-repeatable statement', async () => {
       const { database, proxy } = await openThroughProxy(url)
       proxy.refuse()
       const rows = run(database, 'SELECT 1')
@@ -136,7 +136,7 @@ export function describeDirectConnections(name: string, url: string): void {
       expect(await rows).toHaveLength(1)
     })
 
-    test('reports a statement as not executed if the server never responds', async () => {
+    test('reports a statement as not executed if the connection attempt hangs', async () => {
       const { database, proxy } = await openThroughProxy(url)
       proxy.hang()
       const error = await captureSqlError(database.execute(ping, { deadline: { remainingMs: () => 20 } }))

@@ -73,7 +73,7 @@ export function describeDriver<Tx>(
         return outbox.write(tx, events)
       })
 
-    test('bytes are stored as a binary payload', async () => {
+    test('a Uint8Array payload is stored as base64', async () => {
       const [id] = await placeOrder(1, [orderCreated(1, { payload: new Uint8Array([0, 0xff, 0x80]) })])
       expect(await database.query(`SELECT payload FROM outbox.events WHERE id = '${id}'`)).toEqual([
         { payload: '{"base64":"AP+A"}' },
@@ -167,7 +167,7 @@ export function describeDriver<Tx>(
       )
     })
 
-    test('an argument that is not a transaction is rejected before anything is written', async () => {
+    test("outbox.write and inbox.once reject an argument that isn't a transaction", async () => {
       const expectedError = {
         code: 'Configuration',
         message: expect.stringMatching(/^tx is not an open transaction: /) as string,
@@ -179,7 +179,7 @@ export function describeDriver<Tx>(
       expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
-    test('a transaction that has ended is rejected', async () => {
+    test('outbox.write and inbox.once reject a transaction that has ended', async () => {
       const { tx } = await driver.transaction((open) => Promise.resolve({ tx: open }))
       await expect(outbox.write(tx, [orderCreated(1)])).rejects.toBeInstanceOf(Error)
       await expect(inbox.once(tx, 'e1', () => Promise.resolve())).rejects.toBeInstanceOf(Error)
@@ -233,7 +233,7 @@ export function describeDriver<Tx>(
       expect(warn).not.toHaveBeenCalledWith(expect.anything(), 'InboxPruneWarning')
     })
 
-    test('the unnamed inbox warns when two queues share it', async () => {
+    test('an inbox without a consumer name warns when two queues share it', async () => {
       const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
       onTestFinished(() => warn.mockRestore())
       for (const queueArn of ['stock', 'stock', 'billing']) {
@@ -243,7 +243,7 @@ export function describeDriver<Tx>(
       expect(warn.mock.calls).toEqual([[expect.stringContaining('e1 from billing was skipped'), 'SharedInboxWarning']])
     })
 
-    test('a handler may handle a second event in its transaction', async () => {
+    test('a handler can call inbox.once for a second event in the same transaction', async () => {
       const outcome = await inbox.handle('e1', (tx) => inbox.once(tx, 'e2', () => Promise.resolve()))
       expect(outcome).toEqual({ handled: true, value: { handled: true } })
     })
@@ -258,7 +258,7 @@ export function describeDriver<Tx>(
       expect(await inbox.handle('e1', (tx) => driver.run(tx, insertOrderSql(1)))).toMatchObject({ handled: true })
     })
 
-    test("the default log includes a failed statement's error code but not its values", async () => {
+    test("sqsHandler logs a failed statement's error code but not its values", async () => {
       const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
       onTestFinished(() => log.mockRestore())
 
@@ -300,7 +300,7 @@ export function describeDriver<Tx>(
       expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
-    test('the inbox waits for an unawaited write and fails the commit unless the handler caught its error', async () => {
+    test('the outcome of an unawaited outbox.write determines whether inbox.handle commits', async () => {
       const writeWithoutAwait = (tx: Tx, events: NewEvent[]) =>
         Promise.resolve(void outbox.write(tx, events).catch(() => undefined))
       await inbox.handle('e1', (tx) =>
@@ -325,7 +325,7 @@ export function describeDriver<Tx>(
       expect(await count('orders')).toBe(1)
     })
 
-    test('an event is not recorded as handled if its handler ended the transaction', async ({ skip }) => {
+    test('inbox.handle fails without recording the event if the handler runs ROLLBACK', async ({ skip }) => {
       skip(dataApi !== undefined, 'plain SQL cannot end a transaction of the Data API')
       const handled = inbox.handle('e1', (tx) => driver.run(tx, 'ROLLBACK'))
 
@@ -333,7 +333,7 @@ export function describeDriver<Tx>(
       expect(await count('outbox.inbox')).toBe(0)
     })
 
-    test('new events commit atomically with the inbox record', async () => {
+    test("an event written inside inbox.once isn't written again on redelivery", async () => {
       const consume = () => driver.transaction((tx) => inbox.once(tx, 'e1', () => outbox.write(tx, [orderCreated(1)])))
       expect(await consume()).toMatchObject({ handled: true })
       expect(await consume()).toEqual({ handled: false })
@@ -342,22 +342,25 @@ export function describeDriver<Tx>(
 
     const keyedEvents = ['payment-7', 'payment-8'].map((idempotencyKey) => orderCreated(1, { idempotencyKey }))
 
-    test.for(Object.entries(rowOptions))('results are read with %s', async ([, variant]) => {
-      const write = () =>
-        variant.transaction(async (tx) => ({ ids: await variant.createOutbox().write(tx, keyedEvents) }))
-      expect(await write()).toEqual(await write())
-      expect(await count('outbox.events')).toBe(2)
+    test.for(Object.entries(rowOptions))(
+      'the writer and inbox read query results correctly with %s',
+      async ([, variant]) => {
+        const write = () =>
+          variant.transaction(async (tx) => ({ ids: await variant.createOutbox().write(tx, keyedEvents) }))
+        expect(await write()).toEqual(await write())
+        expect(await count('outbox.events')).toBe(2)
 
-      const owningInbox = variant.createInbox({ consumer: 'stock', ownsUnnamedInbox: true })
-      const deliver = async () =>
-        (await owningInbox.handle('e1', () => Promise.resolve(), { queueArn: 'stock' })).handled
-      expect([await deliver(), await deliver()]).toEqual([true, false])
+        const owningInbox = variant.createInbox({ consumer: 'stock', ownsUnnamedInbox: true })
+        const deliver = async () =>
+          (await owningInbox.handle('e1', () => Promise.resolve(), { queueArn: 'stock' })).handled
+        expect([await deliver(), await deliver()]).toEqual([true, false])
 
-      await database.query("UPDATE outbox.inbox_events SET handled_at = '2020-01-01'")
-      const named = variant.createInbox({ consumer: 'stock' })
-      expect(await named.prune({ olderThanDays: 30 })).toEqual({ deleted: 1, more: false })
-      expect(await count('outbox.inbox_events')).toBe(0)
-    })
+        await database.query("UPDATE outbox.inbox_events SET handled_at = '2020-01-01'")
+        const named = variant.createInbox({ consumer: 'stock' })
+        expect(await named.prune({ olderThanDays: 30 })).toEqual({ deleted: 1, more: false })
+        expect(await count('outbox.inbox_events')).toBe(0)
+      },
+    )
 
     test.for(Object.entries(unreadableRowOptions))(
       'the writer and inbox fail if rows are unreadable because of %s',

@@ -109,7 +109,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
   afterEach(() => warn.mockRestore())
 
   describe('an unnamed consumer with only SELECT and INSERT on its table', () => {
-    test('works alongside the earlier release before and after the migration', async () => {
+    test('shares inbox records with an earlier release before and after the inbox migration', async () => {
       const running = openInbox()
       await tryHandle(openInbox({}, released), 'a')
       expect(await receive(running, 'stock', 'a', 'b', 'b')).toEqual(['b'])
@@ -121,7 +121,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(getWarnings()).toEqual([])
     })
 
-    test('can still insert without a column list', async () => {
+    test('can still INSERT into the inbox without a column list after the inbox migration', async () => {
       await migrateInbox(owner, migrateOptions())
       await transaction(async (tx) =>
         tx.query(`INSERT INTO ${schema}.inbox VALUES ('a', '', ${isMysql ? "''," : ''} now())`, []),
@@ -129,7 +129,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await tryHandle(openInbox(), 'a')).toBe(false)
     })
 
-    test("warns once when another queue's handler recorded its events", async () => {
+    test("warns once when it skips events that another queue's handler has already recorded", async () => {
       await migrateInbox(owner, migrateOptions())
       await receive(openInbox(), 'stock', 'a', 'b')
 
@@ -151,7 +151,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await receive(inbox, 'stock', 'b')).toEqual(['b'])
     })
 
-    test('gets an error that lists the requirements for named consumers and pruning', async () => {
+    test('is told which migration or grants it needs to use the consumer option or prune()', async () => {
       const expectedAdvice = /inbox_events .*inbox: true.*"outbox migrate --inbox" and grant SELECT and INSERT/
       await expect(tryHandle(openInbox({ consumer: 'stock' }), 'a')).rejects.toThrow(expectedAdvice)
 
@@ -169,7 +169,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
   describe('a named consumer', () => {
     beforeEach(upgrade)
 
-    test("doesn't repeat effects when ownsUnnamedInbox is enabled, rolled back or removed", async () => {
+    test("doesn't handle an event twice when ownsUnnamedInbox is enabled, rolled back or removed", async () => {
       const [before, named] = [openInbox({}, released), openInbox({ consumer: 'stock', ownsUnnamedInbox: true })]
       await tryHandle(before, 'a')
 
@@ -181,7 +181,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(getWarnings()).toEqual([])
     })
 
-    test('races with its previous and its next version without a deadlock or a second effect', async () => {
+    test('handles each event once when instances with and without ownsUnnamedInbox run concurrently', async () => {
       const named = openInbox({ consumer: 'stock', ownsUnnamedInbox: true })
       const adjacentVersions = [openInbox({}, released), openInbox({ consumer: 'stock' })]
       for (let round = 0; round < 20; round++) {
@@ -191,7 +191,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       }
     })
 
-    test("shares its records with the guide's plain SQL", async () => {
+    test("skips an event that was recorded using the guide's plain SQL", async () => {
       const [insert = ''] = readGuideSql('INSERT')
       await transaction(async (tx) => [await tx.query(insert, []), await tx.query(insert, [])])
       expect(await tryHandle(openInbox({ consumer: 'stock' }), '<event id>')).toBe(false)
@@ -212,7 +212,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       })
     })
 
-    test.runIf(isMysql)('fails rather than skips an event whose key MySQL truncates', async () => {
+    test.runIf(isMysql)('throws instead of skipping an event if MySQL truncates the event ID', async () => {
       await runAsOwner(`ALTER TABLE ${schema}.inbox_events MODIFY event_id VARCHAR(3) NOT NULL`)
       await expect(tryHandle(openInbox({ consumer: 'stock' }), 'abcd')).rejects.toThrow(
         "rejected or modified the event's key",
@@ -232,7 +232,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
     await runAsOwner(`INSERT INTO ${schema}.${target} VALUES ${rows.join(',')}`)
   }
 
-  describe('pruning', () => {
+  describe('inbox pruning', () => {
     beforeEach(async () => {
       await upgrade()
       for (const consumer of [undefined, 'billing', 'stock']) {
@@ -274,7 +274,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await count('inbox')).toBe(100)
     })
 
-    test("doesn't block events with IDs that sort after the old records", async () => {
+    test("doesn't block a consumer whose event ID sorts after the deleted records", async () => {
       const stock = { consumer: 'stock', ownsUnnamedInbox: true }
       const handleNew = async () => expect(await tryHandle(openInbox(stock), `z${crypto.randomUUID()}`)).toBe(true)
       const inbox = openInbox({ ...stock, database: beforeEachCommit(handleNew) })
@@ -283,7 +283,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
     })
 
     // InnoDB locks the gap before a deleted row that is the first of its page, so these records fit into one page.
-    test("doesn't take gap locks within an index page", async () => {
+    test("doesn't block consumers with gap locks if all records fit in one index page", async () => {
       for (const table of ['inbox', 'inbox_events']) {
         await runAsOwner(`TRUNCATE ${schema}.${table}`)
       }

@@ -57,7 +57,7 @@ export function describeDataApiService(
     })
 
     test(
-      "an inbox effect can commit the caller's transaction, while an automatic commit waits for it",
+      "transaction() waits for a running inbox.once callback, but a commit() inside the callback doesn't",
       { timeout: 10_000 },
       async () => {
         const inbox = createInbox({ database })
@@ -82,7 +82,7 @@ export function describeDataApiService(
       },
     )
 
-    test('a rollback does not overtake a commit that is not awaited', async () => {
+    test('rollback() has no effect if commit() is already in progress', async () => {
       const tx = await database.begin()
       await outbox.write(tx, [event])
       await Promise.all([tx.commit(), tx.rollback()])
@@ -90,7 +90,7 @@ export function describeDataApiService(
       expect(await countOrdersAndEvents()).toEqual([0, 1])
     })
 
-    test('a commit checks for an abort by another client only if the transaction ID was shared', async () => {
+    test('a commit checks whether another client aborted the transaction only if tx.transactionId was read', async () => {
       const countStatements = async (work: (tx: DataApiTransaction) => Promise<unknown>) => {
         api.requests.length = 0
         await database.transaction((tx) => outbox.write(tx, [event]).then(() => work(tx)))
@@ -112,7 +112,7 @@ export function describeDataApiService(
       expect(await countOrdersAndEvents()).toEqual([0, 2])
     })
 
-    test('an empty transaction ID is rejected', () => {
+    test('joinTransaction rejects an empty transaction ID', () => {
       expect(() => database.joinTransaction('')).toThrow(
         'transactionId must be the ID returned by BeginTransaction, not ""',
       )
@@ -197,9 +197,11 @@ export function describeDataApiService(
       expect(api.requests).toHaveLength(2)
     })
 
-    test.runIf(!isMysql)('a user whose trigger writes an event is told to get the outbox_writer role', async () => {
-      const username = `triggering_${api.database.slice(-8)}`
-      await owner.query(`
+    test.runIf(!isMysql)(
+      "a permission error suggests GRANT outbox_writer if the user's trigger writes the event",
+      async () => {
+        const username = `triggering_${api.database.slice(-8)}`
+        await owner.query(`
         CREATE ROLE ${username} LOGIN;
         CREATE SCHEMA audit;
         CREATE TABLE audit.events (event_type text, payload text);
@@ -210,29 +212,30 @@ export function describeDataApiService(
           RETURN NEW;
         END $$;
         CREATE TRIGGER announce AFTER INSERT ON refunds FOR EACH ROW EXECUTE FUNCTION announce()`)
-      onTestFinished(async () => {
-        await owner.query(
-          `DROP TABLE refunds; DROP SCHEMA audit CASCADE; DROP OWNED BY ${username}; DROP ROLE ${username}`,
-        )
-      })
-      const refund = (schema: string) =>
-        createDataApiDatabase({ client, ...buildTarget(username) }).transaction((tx) =>
-          tx.execute('INSERT INTO refunds VALUES (:schema)', { schema }),
-        )
+        onTestFinished(async () => {
+          await owner.query(
+            `DROP TABLE refunds; DROP SCHEMA audit CASCADE; DROP OWNED BY ${username}; DROP ROLE ${username}`,
+          )
+        })
+        const refund = (schema: string) =>
+          createDataApiDatabase({ client, ...buildTarget(username) }).transaction((tx) =>
+            tx.execute('INSERT INTO refunds VALUES (:schema)', { schema }),
+          )
 
-      await expect(refund('audit')).rejects.toThrow(`run GRANT USAGE ON SCHEMA "audit" TO ${username}`)
-      await expect(refund('outbox')).rejects.toThrow(`run GRANT outbox_writer TO ${username}`)
+        await expect(refund('audit')).rejects.toThrow(`run GRANT USAGE ON SCHEMA "audit" TO ${username}`)
+        await expect(refund('outbox')).rejects.toThrow(`run GRANT outbox_writer TO ${username}`)
 
-      // A consumer has this privilege for its inbox.
-      await owner.query(`GRANT USAGE ON SCHEMA outbox TO ${username}`)
-      await expect(refund('outbox')).rejects.toThrow(`run GRANT outbox_writer TO ${username}`)
+        // A consumer has this privilege for its inbox.
+        await owner.query(`GRANT USAGE ON SCHEMA outbox TO ${username}`)
+        await expect(refund('outbox')).rejects.toThrow(`run GRANT outbox_writer TO ${username}`)
 
-      await owner.query(`GRANT outbox_writer TO ${username}`)
-      await refund('outbox')
-      expect(await countOrdersAndEvents()).toEqual([0, 1])
-    })
+        await owner.query(`GRANT outbox_writer TO ${username}`)
+        await refund('outbox')
+        expect(await countOrdersAndEvents()).toEqual([0, 1])
+      },
+    )
 
-    test("a write can be repeated even if its IDs don't fit in one response", async () => {
+    test("repeating a write with idempotency keys returns the original IDs even if they don't fit in one response", async () => {
       const events = Array.from({ length: 5_100 }, (_, n) => ({
         ...event,
         idempotencyKey: String(n).padStart(200, 'k'),
@@ -243,11 +246,11 @@ export function describeDataApiService(
       expect([new Set(ids).size, await write()]).toEqual([events.length, ids])
     })
 
-    test('a string instead of a statement gets an error with the expected shape', async () => {
+    test('database.execute rejects a SQL string and asks for { sql, repeatable }', async () => {
       await expect(database.execute('SELECT 1' as never)).rejects.toThrow('expects { sql, repeatable }')
     })
 
-    test('the advised GRANT fixes a statement that names a table with and without quotes', async () => {
+    test('a permission error suggests a working GRANT if the statement names a table with and without quotes', async () => {
       const username = `quoting_${api.database.slice(-8)}`
       const table = isMysql ? `${api.database}.orders` : 'orders'
       await owner.query(`CREATE USER ${username}${isMysql ? " IDENTIFIED BY 'any'" : ''}`)
@@ -327,32 +330,35 @@ export function describeDataApiService(
       },
     )
 
-    test.runIf(isMysql)('a user without a role is also told to activate outbox_writer', async () => {
-      const username = `plain_${api.database.slice(-8)}`
-      await owner.query(`CREATE USER ${username} IDENTIFIED BY 'any'`)
-      onTestFinished(async () => {
-        await owner.query(`DROP USER ${username}`)
-      })
-      await owner.query(`GRANT SHOW VIEW ON ${api.database}.* TO ${username}`)
-      const write = () =>
-        createDataApiDatabase({ client, ...buildTarget(username) }).transaction((tx) => outbox.write(tx, [event]))
+    test.runIf(isMysql)(
+      'a permission error explains how to grant and activate outbox_writer for a MySQL user without a role',
+      async () => {
+        const username = `plain_${api.database.slice(-8)}`
+        await owner.query(`CREATE USER ${username} IDENTIFIED BY 'any'`)
+        onTestFinished(async () => {
+          await owner.query(`DROP USER ${username}`)
+        })
+        await owner.query(`GRANT SHOW VIEW ON ${api.database}.* TO ${username}`)
+        const write = () =>
+          createDataApiDatabase({ client, ...buildTarget(username) }).transaction((tx) => outbox.write(tx, [event]))
 
-      const [, advice = ''] = /run (GRANT .*)/.exec(await write().then(() => '', String)) ?? []
-      for (const sql of advice.split('; ')) {
-        await owner.query(sql)
-      }
-      expect(advice).toContain('new sessions')
+        const [, advice = ''] = /run (GRANT .*)/.exec(await write().then(() => '', String)) ?? []
+        for (const sql of advice.split('; ')) {
+          await owner.query(sql)
+        }
+        expect(advice).toContain('new sessions')
 
-      for (const { id } of await owner.query(
-        `SELECT id AS id FROM information_schema.processlist WHERE user = '${username}'`,
-      )) {
-        await owner.query(`KILL ${String(id)}`)
-      }
-      await write()
-      expect(await countOrdersAndEvents()).toEqual([0, 1])
-    })
+        for (const { id } of await owner.query(
+          `SELECT id AS id FROM information_schema.processlist WHERE user = '${username}'`,
+        )) {
+          await owner.query(`KILL ${String(id)}`)
+        }
+        await write()
+        expect(await countOrdersAndEvents()).toEqual([0, 1])
+      },
+    )
 
-    test("a user with another outbox's writer role is told to check its schema", async () => {
+    test("a permission error suggests checking the schema if the user has another outbox's writer role", async () => {
       const role = `pr_${api.database.slice(-8)}`
       const username = `${role}_0123abcd`
       const writerRole = `"outbox_writer.${role}"`

@@ -140,7 +140,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     return { slow, failure, session, release, nextStatement, committed: () => readStoredIds(slow, blocked, late) }
   }
 
-  describe(`a timeout with ${name}`, () => {
+  describe(`a consumer timeout with ${name}`, () => {
     test("rolls back, fails the rest of the batch and rejects the handler's later statements", async () => {
       const [first, slow, rest, late] = newOrders()
       const { context, expire } = invocation({ graceMs: keepsConnection ? 100 : 10_000, answerMs: 10_000 })
@@ -216,7 +216,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     })
 
     test.runIf(withSecondConnection)(
-      'returns on time and prevents a late commit without a second connection',
+      'fails on time and prevents a late commit if the pool has no spare connection to cancel the statement',
       async () => {
         const { slow, failure, release, nextStatement, committed } = await timeOutInStatement(undefined, 200)
         const error = await failure
@@ -233,7 +233,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     )
 
     test.runIf(waitsForStatement)(
-      "keeps waiting for a statement that it can't cancel and prevents a late commit",
+      'is reported only after an uncancelable statement finishes, with nothing committed',
       async () => {
         const { failure, release, nextStatement, committed } = await timeOutInStatement(undefined, 1)
         const early = await Promise.race([failure, sleep(150, 'waiting')])
@@ -244,7 +244,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
       },
     )
 
-    test("fails only the redelivery with a locked record, without changing the handler's lock timeout", async () => {
+    test("fails only the redelivered event whose inbox record is locked, without changing the handler's lock timeout", async () => {
       const [before, locked, after] = newOrders()
       const setting = isMysql ? '@@innodb_lock_wait_timeout' : "current_setting('lock_timeout')"
       const [{ own } = {}] = await database.query(`SELECT ${setting} AS own`)

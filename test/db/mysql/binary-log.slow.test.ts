@@ -37,10 +37,10 @@ afterEach(async () => {
   }
 })
 
-describe('Debezium', () => {
+describe('with a Debezium destination', () => {
   topicContract(rig)
 
-  it.each(['x', ''])('leaves an event from the XA transaction "%s" to the relay', async (xid) => {
+  it.each(['x', ''])('an event written in an XA transaction stays queued for the relay (XID "%s")', async (xid) => {
     await rig.deploy(destinations)
     await rig.takeFeed()
     const session = await rig.openSession()
@@ -56,7 +56,7 @@ describe('Debezium', () => {
     expect(ids(await rig.claim('cdc'))).toEqual(xaEventIds)
   })
 
-  it('has its trigger updated by a migration without a configuration', async () => {
+  it('a migration replaces an outdated hand_over trigger even if no destinations are specified', async () => {
     await rig.deploy(destinations)
     await rig.query('DROP TRIGGER outbox.hand_over')
     await rig.query('CREATE TRIGGER outbox.hand_over AFTER INSERT ON outbox.events FOR EACH ROW DO 0')
@@ -67,14 +67,14 @@ describe('Debezium', () => {
     expect(await rig.takeFeed()).toMatchObject([{ route: 'orders', event_id: written[0] }])
   })
 
-  it('is rejected before anything is created if the binary log ignores the schema', async () => {
+  it('the first migration fails before creating anything if binlog-ignore-db includes the outbox schema', async () => {
     await expect(install(migrationContext(url, 'ignored'), destinations)).rejects.toThrow(
       'binlog-ignore-db is other,ignored but must not include ignored',
     )
     expect(await findSchemas('ignored')).toEqual([])
   })
 
-  it('gets warnings from the monitor and migration if the binary log ignores an existing outbox', async () => {
+  it('the monitor and migration warn if binlog-ignore-db includes an existing outbox schema', async () => {
     const context = migrationContext(url, 'ignored')
     await install(context)
     await rig.query(`INSERT INTO ignored.destinations (name, target) VALUES ('cdc', 'debezium:orders')`)
@@ -91,7 +91,7 @@ describe('Debezium', () => {
     ])
   })
 
-  it('has its binary log filters checked through the Data API by the migration and monitor', async () => {
+  it('the monitor and migration detect binlog-ignore-db through the Data API', async () => {
     const address = { engine: 'mysql', host: '127.0.0.1', port: server.port } as const
     const api = await serveDataApi({
       server: address,
@@ -124,7 +124,7 @@ describe('Debezium', () => {
   it.each([
     ['binlog_row_image', 'MINIMAL'],
     ['binlog_format', 'MIXED'],
-  ])('raises the alarm when %s changes to %s, even in an existing session', async (setting, value) => {
+  ])('the outbox_debezium_log_down metric becomes 1 when the global %s changes to %s', async (setting, value) => {
     await rig.deploy(destinations)
     expect(await readMetrics(rig.database, 'outbox', 'shop')).toContain(
       'outbox_debezium_log_down{installation="shop"} 0',
@@ -139,7 +139,7 @@ describe('Debezium', () => {
     ])
   })
 
-  it('is added with a warning if a setting only delays its events', async () => {
+  it('a migration warns instead of failing if binlog_row_image is MINIMAL', async () => {
     await rig.deploy({ hook: { type: 'webhook', url: 'https://127.0.0.1/' } })
     await setGlobal('binlog_row_image', 'MINIMAL')
     const { warnings } = await install(migrationContext(url, 'outbox'), destinations)
@@ -148,10 +148,10 @@ describe('Debezium', () => {
   })
 })
 
-describe('a replica', () => {
+describe('on a MySQL replica', () => {
   const queue = { type: 'sqs', queueUrl: 'http://127.0.0.1/000000000000/queue' } as const
 
-  it("can be monitored but isn't modified by an administrator's relay, cleanup, actions or migration", async () => {
+  it('read_only stops the relay, cleanup, discard and migrate from writing even as root', async () => {
     await rig.deploy({ queue })
     await rig.write('Made')
     const claimed = await rig.claim('queue')
@@ -181,7 +181,7 @@ describe('a replica', () => {
     expect(await readLogPosition()).toEqual(before)
   })
 
-  it('gets a warning if it accepts writes', async () => {
+  it('checkPlacement warns if read_only is off', async () => {
     expect(await checkPlacement(rig.database, 'outbox')).toEqual([])
 
     await rig.query(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${server.port}`)

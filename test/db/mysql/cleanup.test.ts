@@ -28,13 +28,13 @@ beforeEach(async () => {
 })
 afterEach(() => Promise.all([service.query('ROLLBACK'), cleaner.query('ROLLBACK')]))
 
-test("a lock row is deleted along with its key's last event", async () => {
+test("cleanup deletes a key's writer_locks row along with the key's last event", async () => {
   await service.write('A', 'k2')
   expect(await cleanUp()).toBe(3)
   expect(await readLockKeys()).toEqual(['k2'])
 })
 
-test('cleanup deletes a lock row only after the writer releases it', async () => {
+test('cleanup deletes a writer_locks row only after the writer releases it', async () => {
   await service.query('BEGIN')
   await service.write('A', 'k1')
   expect(await cleanUp()).toBe(3)
@@ -45,7 +45,7 @@ test('cleanup deletes a lock row only after the writer releases it', async () =>
   expect(await readLockKeys()).toEqual([])
 })
 
-test("pruning doesn't take gap locks even if a lock row is missing", async () => {
+test("cleanup doesn't block writers with gap locks if an event's writer_locks row is missing", async () => {
   await rig.query(`UPDATE outbox.events SET ordering_key = CONCAT('missing ', ordering_key)`)
   // This trigger holds the pruning transaction open for as long as the service has the named lock.
   await rig.query(`CREATE TRIGGER outbox.hold AFTER DELETE ON outbox.writer_locks FOR EACH ROW DO GET_LOCK('hold', 30)`)
@@ -64,7 +64,7 @@ test("pruning doesn't take gap locks even if a lock row is missing", async () =>
   expect(outcome).toBe('ok')
 })
 
-test('cleanup deletes lock rows left by an older release', async () => {
+test('cleanup deletes writer_locks rows left by an older release', async () => {
   await writeEvents(service, [{ orderingKey: 'kept', idempotencyKey: 'kept too' }])
   // The cleanup of 0.1.0 knows only these two tables.
   await rig.query('DELETE FROM outbox.events WHERE id IN (SELECT event_id FROM outbox.receipts)')
@@ -75,7 +75,7 @@ test('cleanup deletes lock rows left by an older release', async () => {
   expect(await readLockKeys()).toEqual(['kept', 'kept too'])
 })
 
-test("repeating an idempotency key between cleanup's two steps doesn't block unrelated writers", async () => {
+test("repeating an idempotency key after cleanup deletes its writer_locks row doesn't block unrelated writers", async () => {
   // Until InnoDB has purged the deleted key, reusing it locks the gap to its neighbor.
   await writeEvents(service, [{ idempotencyKey: 'ï0' }])
   await cleaner.query(`CALL outbox.${mysqlRoutines.prune_locks}(60, 100, NULL)`)
@@ -96,19 +96,22 @@ test.each([
     'receipts',
     `INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts) VALUES (REPEAT('f', 36), 'a', NOW(), 'delivered', 1)`,
   ],
-])("deleting a pruned event's receipts doesn't take a gap lock in %s", async (_table, insert) => {
-  // A nonexistent ID simulates an event that was pruned and then purged by InnoDB.
-  await rig.query(
-    `UPDATE outbox.receipts SET event_id = 'fffffffe-0000-7000-8000-000000000000' WHERE ordering_key = 'k1'`,
-  )
-  // Nothing is pruned inside a transaction, and an event is kept while its idempotency key has a lock row.
-  await rig.query('DELETE FROM outbox.writer_locks')
-  await cleaner.query('BEGIN')
+])(
+  "cleanup doesn't block INSERTs into outbox.%s while removing the delivery records of a deleted event",
+  async (_table, insert) => {
+    // A nonexistent ID simulates an event that was pruned and then purged by InnoDB.
+    await rig.query(
+      `UPDATE outbox.receipts SET event_id = 'fffffffe-0000-7000-8000-000000000000' WHERE ordering_key = 'k1'`,
+    )
+    // Nothing is pruned inside a transaction, and an event is kept while its idempotency key has a lock row.
+    await rig.query('DELETE FROM outbox.writer_locks')
+    await cleaner.query('BEGIN')
 
-  expect(await cleanUp()).toBe(3)
-  expect(await sqlStateOf(bystander.query(insert))).toBe('ok')
-  expect(await cleaner.query('SELECT 1 FROM outbox.receipts WHERE seq IS NOT NULL')).toEqual([])
-})
+    expect(await cleanUp()).toBe(3)
+    expect(await sqlStateOf(bystander.query(insert))).toBe('ok')
+    expect(await cleaner.query('SELECT 1 FROM outbox.receipts WHERE seq IS NOT NULL')).toEqual([])
+  },
+)
 
 test('cleanup keeps an event until a transaction that repeats its idempotency key commits', async () => {
   await service.query('BEGIN')

@@ -29,7 +29,7 @@ it("a deployment waiting for a SERIALIZABLE writer doesn't block relays or other
   expect(ids(await rig.claim('next'))).toEqual(rerouted)
 })
 
-it('events for Debezium stay queued without the binary log', async () => {
+it("an event for Debezium stays queued if it's written with binary logging disabled", async () => {
   await rig.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
   const session = await rig.openSession()
   await session.query('SET SESSION sql_log_bin = 0')

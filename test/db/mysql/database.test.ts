@@ -20,7 +20,7 @@ test.each(['NO_BACKSLASH_ESCAPES', 'ANSI'])('parameters are escaped correctly in
   }
 })
 
-test('a syntax error does not quote the values that follow it', async () => {
+test("a syntax error doesn't reveal parameter values", async () => {
   const error = await captureSqlError(run(openForTest(url), 'SELEC :value', { value: 's3cret' }))
   expect(error.errorNumber).toBe(1064)
   expect(inspect(error)).not.toContain('s3cret')

@@ -74,29 +74,32 @@ describeDriver('Drizzle on MySQL', asRoot, onDrizzle(pool), {
   rowOptions: buildDriverVariants(changedPools, onDrizzle),
 })
 
-test.for(['mysql2', 'Drizzle'])("%s: a handler that throws leaves a test's transaction open", async (library) => {
-  const testPool = connect({ connectionLimit: 1 }).promise()
-  const testConnection = await testPool.getConnection()
-  onTestFinished(() => testConnection.destroy())
-  await beginTestTransaction(testConnection)
+test.for(['mysql2', 'Drizzle'])(
+  "an inbox handler that throws doesn't roll back an enclosing test transaction, with %s",
+  async (library) => {
+    const testPool = connect({ connectionLimit: 1 }).promise()
+    const testConnection = await testPool.getConnection()
+    onTestFinished(() => testConnection.destroy())
+    await beginTestTransaction(testConnection)
 
-  const createSender = (sql: string) => () => testConnection.query(sql)
-  Object.assign(testConnection, {
-    beginTransaction: createSender('BEGIN'),
-    commit: createSender('COMMIT'),
-    rollback: createSender('ROLLBACK'),
-    release() {},
-  })
-  testPool.getConnection = () => Promise.resolve(testConnection)
+    const createSender = (sql: string) => () => testConnection.query(sql)
+    Object.assign(testConnection, {
+      beginTransaction: createSender('BEGIN'),
+      commit: createSender('COMMIT'),
+      rollback: createSender('ROLLBACK'),
+      release() {},
+    })
+    testPool.getConnection = () => Promise.resolve(testConnection)
 
-  const plain = mysql2Driver({ promise: () => testPool } as Pool)
-  const orders =
-    library === 'mysql2'
-      ? failAndRedeliver(plain, testConnection)
-      : failAndRedeliver(drizzleDriver(drizzle(testPool)), testConnection)
+    const plain = mysql2Driver({ promise: () => testPool } as Pool)
+    const orders =
+      library === 'mysql2'
+        ? failAndRedeliver(plain, testConnection)
+        : failAndRedeliver(drizzleDriver(drizzle(testPool)), testConnection)
 
-  expect(await orders).toEqual([101, 102])
-})
+    expect(await orders).toEqual([101, 102])
+  },
+)
 
 test.for([
   [
@@ -119,21 +122,18 @@ test.for([
     Array.from({ length: 60 }, () => ({ payload: `["${'x'.repeat(900_000)}"]` })),
     'max_allowed_packet of 67108864: write fewer',
   ],
-] as const)(
-  'an event that only MySQL rejects gets a specific error without closing the connection: %s',
-  async ([, events, message]) => {
-    await mysql2Driver(pool).transaction(async (tx) => {
-      const written = onMysql2.createOutbox().write(
-        tx,
-        events.map((event) => ({ eventType: 'A', ...event })),
-      )
-      await expect(written).rejects.toMatchObject({
-        code: 'InvalidEvent',
-        message: expect.stringContaining(message) as string,
-      })
+] as const)('outbox.write throws InvalidEvent for %s without closing the connection', async ([, events, message]) => {
+  await mysql2Driver(pool).transaction(async (tx) => {
+    const written = onMysql2.createOutbox().write(
+      tx,
+      events.map((event) => ({ eventType: 'A', ...event })),
+    )
+    await expect(written).rejects.toMatchObject({
+      code: 'InvalidEvent',
+      message: expect.stringContaining(message) as string,
     })
-  },
-)
+  })
+})
 
 const createKysely = (database: Pool) => new Kysely<object>({ dialect: new MysqlDialect({ pool: database }) })
 const { rowsAsArray, ...kyselyDrivers } = buildDriverVariants(changedPools, (database) =>

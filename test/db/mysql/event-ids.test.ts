@@ -13,7 +13,7 @@ async function run(...args: readonly string[]): Promise<{ readonly code: number;
 }
 
 test.each(['17', 'Order/17 ü', '0197F3A2-7C1E-7D33-9A3B-6F0C8A1B2C3D'])(
-  'operators can find and act on the id %s',
+  'show, discard, list and replay accept the custom event ID %s',
   async (id) => {
     await rig.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'E', '{"n":1}')`, [id])
     await rig.write('E')
@@ -41,7 +41,7 @@ test.each([
   ['mode up', 'held'],
   ['mode up', 'lost'],
   ['mode paused', 'lost'],
-])('the ID "%s" is not mistaken for an internal status marker when its lease is %s', async (id, lease) => {
+])('settle() doesn\'t mistake the event ID "%s" for an internal status marker (lease %s)', async (id, lease) => {
   await rig.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'E', '{}')`, [id])
   const written = [id, ...(await rig.write('E'))]
   const events = await rig.claim('a')

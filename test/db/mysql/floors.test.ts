@@ -48,7 +48,7 @@ beforeEach(async () => {
 })
 afterEach(() => other.query('ROLLBACK'))
 
-describe("when searches skip a queue's dead rows by starting at a floor", () => {
+describe('when an event commits behind the cached start position of queue scans', () => {
   let lateIds: string[]
   beforeEach(async () => {
     await setFloor()
@@ -58,21 +58,21 @@ describe("when searches skip a queue's dead rows by starting at a floor", () => 
     expect(await claim('a')).toEqual([])
   })
 
-  test('a late commit is claimed after three seconds', async () => {
+  test('the event is claimed when the position expires after three seconds', async () => {
     await setClock(relay, 3)
     expect(ids(await claim('a'))).toEqual(lateIds)
   })
 
-  test('a late commit is claimed immediately if the clock was set back', async () => {
+  test('the event is claimed immediately if the clock is set back', async () => {
     await setClock(relay, -15)
     expect(ids(await claim('a'))).toEqual(lateIds)
   })
 
-  test("a late commit is found by a run's final claim", async () => {
+  test('the event is found by the last claim of a relay run', async () => {
     expect(ids(await claim('a', { suspects: 'all' }))).toEqual(lateIds)
   })
 
-  test('a late commit wakes a waiting relay once the floor expires', async () => {
+  test('a waiting relay wakes up once the position expires', async () => {
     await setClock(relay, 3)
     // The wait's deadline never comes on this clock, so it polls until it is interrupted.
     const waiting = query(`CALL ${routine('outbox', 'wait')}('["a"]', 1000)`).then(() => 'ended')
@@ -82,7 +82,7 @@ describe("when searches skip a queue's dead rows by starting at a floor", () => 
     clearTimeout(killTimer)
   })
 
-  test("a late commit isn't overtaken by a later event with the same key", async () => {
+  test('the event is still delivered before a later event with the same ordering key', async () => {
     const later = await write('A', 'k')
     expect(await claim('a')).toEqual([])
     await setClock(relay, 3)
@@ -90,7 +90,7 @@ describe("when searches skip a queue's dead rows by starting at a floor", () => 
   })
 })
 
-test('a parked event that is older than the floor is claimed as soon as it is first in its key', async () => {
+test('events older than the cached scan position are claimed as soon as the event blocking their ordering key is delivered', async () => {
   const written = await write('A', 'k', 3)
   const head = await claim('a', { maxRows: 1 })
 
@@ -101,10 +101,10 @@ test('a parked event that is older than the floor is claimed as soon as it is fi
   await deliver(written.slice(1))
 })
 
-describe("when searches skip a key's dead rows by starting at a floor", () => {
+describe('when scans for an ordering key start at a cached position', () => {
   beforeEach(setFloor)
 
-  test('an event that an operator reroutes to its old position is not overtaken within its key', async () => {
+  test('an older event that an operator reroutes to the destination still blocks later events', async () => {
     const [first] = await write('A', 'k', 1, { destination: 'b' })
     await deliver(await write('A', 'k'))
     expect(await countKeyFloors()).toBe(1)
@@ -116,7 +116,7 @@ describe("when searches skip a key's dead rows by starting at a floor", () => {
     expect(await claim('a')).toEqual([])
   })
 
-  test('an event that gets a route is not overtaken within its key', async () => {
+  test('an older unrouted event blocks later events once a route matches it', async () => {
     await setClock(other, -60)
     await other.write('Unrouted', 'k')
     await deliver(await write('A', 'k'))
@@ -131,7 +131,7 @@ describe("when searches skip a key's dead rows by starting at a floor", () => {
     expect(await query(`SELECT 1 FROM outbox.queue WHERE destination = 'a'`)).toHaveLength(2)
   })
 
-  test("a replayed event isn't overtaken if the replay commits after a later delivery and action", async () => {
+  test('a replayed event blocks later events even if the replay commits after a newer delivery and audit entry', async () => {
     const first = await deliverForReplay()
 
     await other.query('BEGIN')
@@ -147,7 +147,7 @@ describe("when searches skip a key's dead rows by starting at a floor", () => {
     expect(await claim('a')).toEqual([])
   })
 
-  test("an event isn't overtaken if it commits after a replay with the same key was delivered", async () => {
+  test('an event blocks later events even if it commits after a replay with the same key was delivered', async () => {
     const replayed = await deliverForReplay()
     await other.query('BEGIN')
     const [first] = await other.write('A', 'k')
@@ -163,7 +163,7 @@ describe("when searches skip a key's dead rows by starting at a floor", () => {
     expect(await claim('a')).toEqual([])
   })
 
-  test("a key floor from an earlier floor period doesn't hide events", async () => {
+  test('a stale position is ignored so that an older event still blocks later events', async () => {
     const [first] = await write('A', 'k', 1, { destination: 'b' })
     await deliver(await write('A', 'k'))
 
@@ -178,7 +178,7 @@ describe("when searches skip a key's dead rows by starting at a floor", () => {
   })
 })
 
-test('under a held snapshot, a claim and its settlement read about as many pages as without one', async () => {
+test('a delivery reads less than 2.5 times the usual pages while an old snapshot retains 100,000 deleted queue rows', async () => {
   const series = (count: number): string =>
     `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) numbers`
   const readPageCounter = async (): Promise<number> =>

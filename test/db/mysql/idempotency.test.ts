@@ -24,20 +24,20 @@ describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('under %s',
     await a.write('A')
   })
 
-  test('the writer returns the first ID for a repeated key without blocking other writers', async () => {
+  test("writing a duplicate idempotency key returns the first event's ID without blocking other writers", async () => {
     const first = await writeEvents(b, [payment])
     expect(await writeEvents(a, [payment])).toEqual(first)
     expect(await writeUnrelated()).toBe('ok')
   })
 
-  test('a plain INSERT of a repeated key fails without blocking other writers', async () => {
+  test('a plain INSERT of a duplicate idempotency key fails without blocking other writers', async () => {
     await b.query(plainInsert)
     expect(await sqlStateOf(a.query(plainInsert))).toBe('ER_DUP_ENTRY')
     expect(await writeUnrelated()).toBe('ok')
   })
 })
 
-test('a repeated key waits for the transaction that wrote it without blocking other writers', async () => {
+test('a write waits for an open transaction with the same idempotency key without blocking other writers', async () => {
   await a.query('BEGIN')
   const first = await writeEvents(a, [payment])
   const repeat = writeEvents(b, [payment])
@@ -48,7 +48,7 @@ test('a repeated key waits for the transaction that wrote it without blocking ot
   expect(await repeat).toEqual(first)
 })
 
-test('only the first event is written if two events in a call share a key', async () => {
+test('only the first event is written if two events in a call share an idempotency key', async () => {
   for (const keys of [
     ['k1', 'k2'],
     ['k2', 'k1'],
@@ -64,7 +64,7 @@ test('only the first event is written if two events in a call share a key', asyn
   }
 })
 
-test('a key can be reused for a new event after its event is deleted', async () => {
+test('an idempotency key can be reused after its event is deleted', async () => {
   const [first] = await writeEvents(a, [payment])
   await rig.query('DELETE FROM outbox.events')
   const [second] = await writeEvents(a, [payment])
@@ -73,14 +73,14 @@ test('a key can be reused for a new event after its event is deleted', async () 
   expect(await rig.query('SELECT id FROM outbox.events')).toEqual([{ id: second }])
 })
 
-test('a repeated key is recognized even if it has no lock row', async () => {
+test('a duplicate idempotency key is detected even if its writer_locks row is missing', async () => {
   const first = await writeEvents(a, [payment])
   await rig.query('DELETE FROM outbox.writer_locks')
   expect(await writeEvents(a, [payment])).toEqual(first)
 })
 
 test.each(['this', 'another'])(
-  'a key deleted since the snapshot returns the id that %s transaction stores',
+  'reusing an idempotency key deleted after the snapshot returns the ID of the new event written by %s transaction',
   async (who) => {
     await writeEvents(b, [payment])
     await a.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
@@ -98,7 +98,7 @@ test.each(['this', 'another'])(
   },
 )
 
-test("concurrent writes of a repeated key don't deadlock", async () => {
+test("concurrent writes of a duplicate idempotency key don't deadlock", async () => {
   const c = await rig.openSession()
   const first = await writeEvents(a, [payment])
 

@@ -22,19 +22,22 @@ test.each([
   ['REPEATABLE READ', 'new', 'idempotencyKey'],
   ['READ COMMITTED', 'used', 'idempotencyKey'],
   ['REPEATABLE READ', 'used', 'idempotencyKey'],
-])("under %s, an uncommitted import of %s %s values doesn't block other writers", async (isolation, age, field) => {
-  const imported = buildEvents('import', field)
-  if (age === 'used') {
+])(
+  "under %s, an uncommitted bulk write with %s %s values doesn't block other writers",
+  async (isolation, age, field) => {
+    const imported = buildEvents('import', field)
+    if (age === 'used') {
+      await writeEvents(importer, imported)
+    }
+    await importer.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
+    await importer.query('BEGIN')
     await writeEvents(importer, imported)
-  }
-  await importer.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
-  await importer.query('BEGIN')
-  await writeEvents(importer, imported)
 
-  expect(await sqlStateOf(writeEvents(bystander, buildEvents('other', field)))).toBe('ok')
-})
+    expect(await sqlStateOf(writeEvents(bystander, buildEvents('other', field)))).toBe('ok')
+  },
+)
 
-test("an uncommitted import that writes each new ordering key twice doesn't block other writers", async () => {
+test("an uncommitted bulk write that uses each new ordering key twice doesn't block other writers", async () => {
   await importer.query('BEGIN')
   await writeEvents(importer, buildEvents('import', 'orderingKey'))
   await writeEvents(importer, buildEvents('import', 'orderingKey'))
@@ -42,7 +45,7 @@ test("an uncommitted import that writes each new ordering key twice doesn't bloc
   expect(await sqlStateOf(writeEvents(bystander, buildEvents('other', 'orderingKey')))).toBe('ok')
 })
 
-test("writing a new or existing key doesn't change the session's LAST_INSERT_ID()", async () => {
+test("writing events with a new or existing ordering key doesn't change LAST_INSERT_ID()", async () => {
   await importer.query('DO LAST_INSERT_ID(41)')
   await importer.write('A', 'k', 2)
   await writeEvents(importer, [{ orderingKey: 'k' }, { orderingKey: 'other' }])

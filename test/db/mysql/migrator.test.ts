@@ -26,7 +26,7 @@ const buildOptions = (schema: string) => ({ schema, clock: systemClock, deadline
 const files = [...readMigrations('mysql'), ...readFunctions('mysql')]
 
 describe('a migration', () => {
-  it('resumes after an interruption at any statement', async () => {
+  it('completes after being interrupted repeatedly at different statements', async () => {
     // Interrupt each attempt after a different number of statements.
     for (let statements = 3; ; statements += 7) {
       let remainingStatements = statements
@@ -55,7 +55,7 @@ describe('a migration', () => {
     expect(await api.query(`SELECT destination FROM ${interruptedSchema}.queue`)).toEqual([{ destination: 'a' }])
   })
 
-  it('shares its work with a concurrent migration', async () => {
+  it('applies each file only once if another migration runs concurrently', async () => {
     const reports = await Promise.all([
       migrate(database, buildOptions(sharedSchema)),
       migrate(database, buildOptions(sharedSchema)),
@@ -63,7 +63,7 @@ describe('a migration', () => {
     expect(reports.flatMap(({ applied }) => applied).sort()).toEqual(files.map((file) => file.name).sort())
   })
 
-  it("leaves the consumer's database unchanged when it creates an inbox", async () => {
+  it("doesn't change the database's default collation when creating an inbox", async () => {
     const readCollation = () =>
       api.query('SELECT default_collation_name AS it FROM information_schema.schemata WHERE schema_name = ?', [name])
     const before = await readCollation()
@@ -75,7 +75,7 @@ describe('a migration', () => {
     expect(await readCollation()).toEqual(before)
   })
 
-  it('installs in under 1,000 Data API calls and lets index builds continue after a timeout', async () => {
+  it('installs the outbox in under 1,000 Data API calls, with continueAfterTimeout on index builds', async () => {
     const client = createRdsDataClient(api.clientConfig)
     const send = vi.spyOn(client, 'send')
     expect(
@@ -89,7 +89,7 @@ describe('a migration', () => {
     expect(new Set(builds.map(({ continueAfterTimeout }) => continueAfterTimeout))).toEqual(new Set([true]))
   })
 
-  it('reports a case-insensitive collation with a working fix', async () => {
+  it('suggests a working fix if its schema check finds a case-insensitive collation', async () => {
     await migrate(database, buildOptions(alteredSchema))
     await api.query(
       `ALTER TABLE ${alteredSchema}.writer_locks CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci`,
@@ -127,7 +127,7 @@ describe("the migration's checks of the MySQL server", async () => {
     begin: () => Promise.resolve({ ...master.executor, commit, rollback: commit }),
   }
 
-  it('an unsuitable binlog_format is rejected with its value and the required one', async () => {
+  it('binlog_format = MIXED is rejected with an error that asks for ROW', async () => {
     await owner.query(`SET GLOBAL binlog_format = 'MIXED'`)
     const fresh = mysqlConnection(server.url('').replace('root:', 'master:'))
 
@@ -137,7 +137,7 @@ describe("the migration's checks of the MySQL server", async () => {
     await owner.query(`SET GLOBAL binlog_format = 'ROW'`)
   })
 
-  it('an unsuitable log_bin_trust_function_creators is rejected with its value and the required one', async () => {
+  it('log_bin_trust_function_creators = 0 is rejected only if the migration has to create functions', async () => {
     await expect(migrate(masterDatabase, buildOptions('outbox'))).rejects.toThrow(
       /log_bin_trust_function_creators is 0 while the binary log is on, and must be 1/,
     )

@@ -89,7 +89,7 @@ if (!hasPhp) {
     }
 
     it.each(['pdo', 'laravel'] as const)(
-      '%s: commits an order with UTF-8 events, one of which is scheduled in UTC',
+      'the %s example commits an order with an immediate and a scheduled event, preserving UTF-8 text',
       async (kind) => {
         const customer = `Zoë Ключ 🔑 ${kind}`
         await placeOrder(kind, customer)
@@ -114,30 +114,38 @@ if (!hasPhp) {
       },
     )
 
-    it.each(['pdo', 'laravel'] as const)('%s: a rollback discards the order and its events', async (kind) => {
-      const customer = `refused ${kind}`
-      await expect(placeOrder(kind, customer, 'fail')).rejects.toThrow('the card was refused')
-      expect([await readOrders(customer), await readEvents(customer)]).toEqual([[], []])
-    })
+    it.each(['pdo', 'laravel'] as const)(
+      'the %s example discards the order and its events on rollback',
+      async (kind) => {
+        const customer = `refused ${kind}`
+        await expect(placeOrder(kind, customer, 'fail')).rejects.toThrow('the card was refused')
+        expect([await readOrders(customer), await readEvents(customer)]).toEqual([[], []])
+      },
+    )
 
-    it.each(['pdo', 'laravel'] as const)('%s: the whole transaction is retried after a deadlock', async (kind) => {
-      const customer = `deadlock ${kind}`
-      const other = await holdKeys()
+    it.each(['pdo', 'laravel'] as const)(
+      'the %s example retries the whole transaction after a deadlock',
+      async (kind) => {
+        const customer = `deadlock ${kind}`
+        const other = await holdKeys()
 
-      const placed = placeOrder(kind, customer)
-      await expect.poll(listWaitingTransactions, slowPolling).toHaveLength(1)
+        const placed = placeOrder(kind, customer)
+        await expect.poll(listWaitingTransactions, slowPolling).toHaveLength(1)
 
-      // This waits for the service's order while the service waits for a key. It succeeds only if MySQL rolls back the
-      // order.
-      await other.query(`INSERT INTO ${api.database}.orders (customer, total) VALUES (?, 0)`, [customer])
-      await other.rollback()
-      await placed
+        // This waits for the service's order while the service waits for a key. It succeeds only if MySQL rolls back the
+        // order.
+        await other.query(`INSERT INTO ${api.database}.orders (customer, total) VALUES (?, 0)`, [customer])
+        await other.rollback()
+        await placed
 
-      expect(await readOrders(customer)).toMatchObject([{ total: '19.90' }])
-      expect(await readEvents(customer)).toHaveLength(2)
-    })
+        expect(await readOrders(customer)).toMatchObject([{ total: '19.90' }])
+        expect(await readEvents(customer)).toHaveLength(2)
+      },
+    )
 
-    it('both examples retry a transaction that times out on an ordering key', async ({ onTestFinished }) => {
+    it("both examples retry a transaction that times out waiting for an ordering key's lock", async ({
+      onTestFinished,
+    }) => {
       await api.query('SET GLOBAL innodb_lock_wait_timeout = 5')
       onTestFinished(async () => {
         await api.query('SET GLOBAL innodb_lock_wait_timeout = DEFAULT')

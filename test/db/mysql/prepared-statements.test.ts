@@ -279,7 +279,7 @@ test('MySQL can prepare every statement for a Debezium destination except trigge
   expect(await findUnpreparableStatements()).toEqual([])
 })
 
-test('every CLI command is tested or explicitly exempt', () => {
+test('every CLI command has a prepared statement test or is explicitly exempt', () => {
   const otherCommands = {
     tried: ['adopt', 'refused', 'console', 'debezium', 'run'],
     createsRoutines: ['verify'],
