@@ -132,8 +132,8 @@ if (!hasPhp) {
         const placed = placeOrder(kind, customer)
         await expect.poll(listWaitingTransactions, slowPolling).toHaveLength(1)
 
-        // This waits for the service's order while the service waits for a key. It succeeds only if MySQL rolls back the
-        // order.
+        // This waits for the service's order while the service waits for a key. It succeeds only if MySQL rolls back
+        // the order.
         await other.query(`INSERT INTO ${api.database}.orders (customer, total) VALUES (?, 0)`, [customer])
         await other.rollback()
         await placed
