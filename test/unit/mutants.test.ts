@@ -18,7 +18,7 @@ describe('a mutant', () => {
     expect(both.map((mutant) => resolveTestProject(mutant, killer))).toEqual(['postgres', 'mysql'])
   })
 
-  it('is applied only if its text occurs exactly once', () => {
+  it('is applied only if its search text occurs exactly once in the file', () => {
     const mutant = { name: 'm', breaks: '', file: 'f.ts', find: 'a', replace: '$&b', killers: [] }
     expect(mutated(mutant, 'xay')).toBe('x$&by')
     expect(() => mutated(mutant, 'xyz')).toThrow('mutant m: f.ts has its text 0 times; allowed: exactly once: a')

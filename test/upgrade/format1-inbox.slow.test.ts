@@ -16,7 +16,7 @@ async function createConsumerDatabase(schema = 'public'): Promise<Format1Rig> {
   return rig
 }
 
-test('an old and a new consumer never both handle an event', async () => {
+test('legacy and current consumers never both handle an event after an inbox upgrade', async () => {
   const rig = await createConsumerDatabase()
   const user = await rig.createUser('consumer')
   await rig.query(`${format2.inboxSql({ schema: 'outbox' })} INSERT INTO outbox.inbox VALUES ('new'), ('newer');
@@ -63,7 +63,7 @@ test.each([
   }
 })
 
-test('deletes apply to both linked inbox tables until the old table is dropped', async () => {
+test('deletes apply to both the legacy and current inbox tables until the legacy one is dropped', async () => {
   const rig = await createConsumerDatabase('stock')
   await rig.query('CREATE TABLE stock.items (sku text)')
   expect((await migrateInboxWithTakeover(rig.database, rig.context())).warnings).toEqual([
@@ -88,7 +88,7 @@ test('deletes apply to both linked inbox tables until the old table is dropped',
   expect(await rig.column(`INSERT INTO stock.inbox VALUES ('alone') RETURNING event_id`)).toEqual(['alone'])
 })
 
-test('a takeover does not link the inboxes of two different consumers', async () => {
+test('an upgrade does not link legacy and current inboxes that belong to different consumers', async () => {
   const rig = await createConsumerDatabase()
   await rig.query(`${format2.inboxSql({ schema: 'outbox' })} INSERT INTO outbox.inbox SELECT generate_series(1, 200)`)
   await rig.query('INSERT INTO outbox_inbox SELECT generate_series(1, 200)')

@@ -5,7 +5,7 @@ import { migrateInboxWithTakeover } from '../../src/operations/install/takeover.
 import { findFormat1 } from '../../src/store/migrate/takeover/find.js'
 import { deliverable, format1, Format1Rig, format2 } from './format1-rig.js'
 
-test('an outbox in a dedicated schema is taken over in place, ignoring the outbox in public', async () => {
+test('a legacy outbox in its own schema is upgraded in place, ignoring public.outbox', async () => {
   const rig = await Format1Rig.withOutbox('outbox')
   await rig.query(format1.schemaSql({ schema: 'public' }))
   await rig.write('before', 'k', 'outbox.outbox')
@@ -25,7 +25,7 @@ test('an outbox in a dedicated schema is taken over in place, ignoring the outbo
   expect(await rig.deliver()).toEqual(['before', 'after'])
 })
 
-test("an outbox that shares a schema with a service's tables moves to a new schema", async () => {
+test("a legacy outbox that shares a schema with a service's tables must move to a new schema", async () => {
   const rig = await Format1Rig.withOutbox('shop')
   await rig.query('CREATE TABLE shop.orders (id integer); CREATE TABLE shop.events (title text)')
   await rig.write('before', 'k', 'shop.outbox')
@@ -37,7 +37,7 @@ test("an outbox that shares a schema with a service's tables moves to a new sche
   expect(await rig.deliver('shop_outbox')).toEqual(['before', 'after'])
 })
 
-test("another installation's outbox is taken over only with takeOverFrom", async () => {
+test("another installation's legacy outbox is upgraded only with takeOverFrom", async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
   const leftAlone = {
@@ -62,14 +62,14 @@ test('a mismatched installation name is rejected without creating a second outbo
   expect((await rig.oldClaim()).ids).toHaveLength(1)
 })
 
-test('a configuration that keeps the legacy bus without a source gets a warning', () => {
+test('a configuration with naming: "legacy" gets a warning if source is not set', () => {
   const destinations = { bus: { type: 'eventbridge', create: { naming: 'legacy' } } }
 
   expect(upgradeConfig({ destinations }).warnings).toEqual([expect.stringContaining('source no longer defaults')])
   expect(upgradeConfig({ destinations, source: 'shop' }).warnings).toEqual([])
 })
 
-test('unrelated tables named outbox and outbox_inbox are not taken over', async () => {
+test('unrelated tables named outbox and outbox_inbox are not mistaken for legacy tables', async () => {
   const rig = await Format1Rig.empty()
   await rig.query(`CREATE TABLE outbox (id uuid, event_type text, ordering_key text, payload text);
     CREATE TABLE outbox_inbox (event_id text, handled_at timestamptz, consumer text, PRIMARY KEY (event_id, consumer))`)
@@ -104,7 +104,7 @@ test("a migration does not read another user's tables, which could run that user
   })
 })
 
-test('events taken over without routes are delivered in order after routes are configured', async () => {
+test('a legacy outbox upgraded without routes delivers in order once routes are configured', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.fillEveryState()
   await rig.query(`UPDATE outbox_delivery SET starts = 1 WHERE ordering_key = 'b' AND lane = 0`)
@@ -117,7 +117,7 @@ test('events taken over without routes are delivered in order after routes are c
   expect(await rig.deliver()).toEqual(deliverable)
 })
 
-test('the first deployment after a CLI takeover must still specify the bus naming', async () => {
+test('the first deployment after a CLI upgrade of a legacy outbox still requires create.naming', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.write('waiting')
   await rig.migrate({}, { routing: undefined, installation: undefined })
@@ -130,7 +130,7 @@ test('the first deployment after a CLI takeover must still specify the bus namin
   expect(await rig.migrate({}, { undecidedBuses: ['added-later'] })).toMatchObject({ takenOver: [] })
 })
 
-test('missing bus naming or incompatible database objects stop a takeover before it changes anything', async () => {
+test('a legacy outbox is left unchanged if create.naming is missing or objects are incompatible', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.write('waiting')
 
@@ -165,7 +165,7 @@ test('missing bus naming or incompatible database objects stop a takeover before
   expect((await rig.oldClaim()).ids).toHaveLength(1)
 })
 
-test('a takeover merges the events of a 0.1.0 outbox that stays in use', async () => {
+test('upgrading a legacy outbox merges its events with those of an active 0.1.0 outbox', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.fillEveryState()
   await rig.installBeside(format2.schemaSql({ schema: 'outbox' }))
@@ -214,7 +214,7 @@ test('a takeover merges the events of a 0.1.0 outbox that stays in use', async (
   expect(await rig.column('SELECT actor FROM outbox.audit ORDER BY at')).toEqual(['ann', 'ann', 'bob', 'eve', 'eve'])
 })
 
-test('a takeover by a non-superuser owner preserves grants and dependent objects', async () => {
+test('upgrading a legacy outbox as a non-superuser preserves grants and dependent objects', async () => {
   const rig = await Format1Rig.empty()
   const [master, member, direct, analyst] = await Promise.all(
     ['master', 'member', 'direct', 'analyst'].map((name) => rig.createUser(name)),

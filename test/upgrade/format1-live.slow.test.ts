@@ -5,7 +5,7 @@ import { SqlError } from '../../src/core/model/errors.js'
 import type { migrate } from '../../src/store/migrate/migrator.js'
 import { deliverable, format1, Format1Rig, format1Writer, importReleased } from './format1-rig.js'
 
-test('two concurrent takeovers under traffic neither fail writes nor lose or reorder events', async () => {
+test('concurrent upgrades of a busy legacy outbox neither fail writes nor lose or reorder events', async () => {
   const rig = await Format1Rig.withOutbox()
   const client = await rig.api.db.connect()
   const newClient = await rig.api.db.connect()
@@ -72,7 +72,7 @@ test('two concurrent takeovers under traffic neither fail writes nor lose or reo
   expect(await rig.column('SELECT DISTINCT status FROM outbox_status')).toEqual(['published'])
 })
 
-test('a takeover stops old relays from claiming and waits for their leases', async () => {
+test('upgrading a legacy outbox stops old relays from claiming and waits for their leases', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
 
@@ -119,7 +119,7 @@ test('a takeover stops old relays from claiming and waits for their leases', asy
   })
 })
 
-test('the table switch waits for an open transaction while other writers continue', async () => {
+test('upgrading a legacy outbox waits for an open transaction while other writers continue', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
   const openSession = await rig.api.db.connect()
@@ -142,7 +142,7 @@ test('the table switch waits for an open transaction while other writers continu
   expect((await rig.deliver()).map(String).sort()).toEqual(['open', 'passing'])
 })
 
-test('old relays keep running if too little time is left to switch', async () => {
+test('legacy relays keep running if the upgrade has too little time left to switch tables', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
   await rig.write('waiting')
@@ -162,51 +162,54 @@ test('old relays keep running if too little time is left to switch', async () =>
 })
 
 // Each step is one statement in one transaction, so this covers every point where a takeover can be interrupted.
-test.each(['crash', 'lost reply'])('the takeover resumes after a %s before and after each commit', async (fault) => {
-  const rig = await Format1Rig.withOutbox()
-  await rig.installBeside()
-  await rig.fillEveryState()
-  await rig.query(`${format1.inboxSql({ schema: 'public' })} INSERT INTO outbox_inbox VALUES ('handled')`)
+test.each(['crash', 'lost reply'])(
+  'upgrading a legacy outbox recovers from a %s before or after any commit',
+  async (fault) => {
+    const rig = await Format1Rig.withOutbox()
+    await rig.installBeside()
+    await rig.fillEveryState()
+    await rig.query(`${format1.inboxSql({ schema: 'public' })} INSERT INTO outbox_inbox VALUES ('handled')`)
 
-  const error =
-    fault === 'crash' ? new Error('killed') : new SqlError('ambiguous', 'no reply', { errorName: 'TimeoutError' })
-  const attempts = new Map<string, number>()
-  const written: string[] = []
-  const database = rig.aroundCommits(async (commit, step) => {
-    const attempt = (attempts.get(step) ?? 0) + 1
-    attempts.set(step, attempt)
-    if (attempt === 1) {
+    const error =
+      fault === 'crash' ? new Error('killed') : new SqlError('ambiguous', 'no reply', { errorName: 'TimeoutError' })
+    const attempts = new Map<string, number>()
+    const written: string[] = []
+    const database = rig.aroundCommits(async (commit, step) => {
+      const attempt = (attempts.get(step) ?? 0) + 1
+      attempts.set(step, attempt)
+      if (attempt === 1) {
+        throw error
+      }
+
+      await commit()
+      if (attempt > 2) {
+        return
+      }
+
+      written.push(`after ${step}`)
+      await rig.write(`after ${step}`, 'z')
       throw error
+    })
+
+    const clock = { ...rig.context().clock, sleep: () => Promise.resolve() }
+    let outcome: unknown = error
+    while (outcome === error) {
+      outcome = await rig.migrate({ database, clock }).catch((caughtError: unknown) => caughtError)
     }
 
-    await commit()
-    if (attempt > 2) {
-      return
-    }
+    expect(outcome).toMatchObject({
+      warnings: fault === 'crash' ? [] : [expect.stringContaining('source')],
+      problems: undefined,
+    })
+    expect(written).toEqual(expect.arrayContaining(['after link', 'after mirror', 'after switch', 'after unpark']))
+    expect(await rig.deliver()).toEqual([...deliverable, ...written])
+    expect(await rig.column('SELECT id FROM outbox.audit ORDER BY id')).toEqual(['1', '2', '3'])
+    expect(await rig.column('SELECT event_id FROM outbox.inbox')).toEqual(['handled'])
+    expect(await findFormat1(rig.database)).toEqual([])
+  },
+)
 
-    written.push(`after ${step}`)
-    await rig.write(`after ${step}`, 'z')
-    throw error
-  })
-
-  const clock = { ...rig.context().clock, sleep: () => Promise.resolve() }
-  let outcome: unknown = error
-  while (outcome === error) {
-    outcome = await rig.migrate({ database, clock }).catch((caughtError: unknown) => caughtError)
-  }
-
-  expect(outcome).toMatchObject({
-    warnings: fault === 'crash' ? [] : [expect.stringContaining('source')],
-    problems: undefined,
-  })
-  expect(written).toEqual(expect.arrayContaining(['after link', 'after mirror', 'after switch', 'after unpark']))
-  expect(await rig.deliver()).toEqual([...deliverable, ...written])
-  expect(await rig.column('SELECT id FROM outbox.audit ORDER BY id')).toEqual(['1', '2', '3'])
-  expect(await rig.column('SELECT event_id FROM outbox.inbox')).toEqual(['handled'])
-  expect(await findFormat1(rig.database)).toEqual([])
-})
-
-test('a takeover copies large tables in batches without making events claimable before the switch', async () => {
+test('upgrading a large legacy outbox copies rows in batches without delivering them early', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
   await rig.query(`${format1.inboxSql({ schema: 'public' })}

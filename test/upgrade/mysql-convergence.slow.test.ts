@@ -21,7 +21,7 @@ const { database, query, context, install, converge, doctor, write, memberOf, la
 
 testConvergence(rig)
 
-test('the installation script queues every accepted event, no matter where it stops', async () => {
+test('an event inserted between any two installation statements is either rejected or queued', async () => {
   const schema = rig.newSchema()
   let committed = 0
 
@@ -56,7 +56,7 @@ test('a recreated events table rejects rows until the migration has restored its
   )
 })
 
-test('the migrator completes a trigger repair that was interrupted before its last statement', async () => {
+test('the migrator clears a trigger_upgrade flag left by an interrupted migration', async () => {
   const schema = await install()
   await query(`CREATE OR REPLACE VIEW ${schema}.trigger_upgrade AS SELECT TRUE AS in_progress`)
   expect(await doctor(schema)).toMatchObject({ ok: false })
@@ -109,7 +109,7 @@ test('a future upgrade of a table, a routine and the trigger can be interrupted 
   ])
 })
 
-test("on a newer release's schema, the migrator only adds its own routines", async () => {
+test("on a newer release's schema, the migrator only adds the routines that this release needs", async () => {
   const schema = await install()
   const { table_health: granted, list_routines: lister, lock_history: inner } = mysqlRoutines
   for (const routine of [`FUNCTION %.${granted}`, `FUNCTION %.${lister}`, `PROCEDURE %.${inner}`]) {
@@ -157,7 +157,7 @@ test('inserts succeed with a Debezium trigger from a release that the upgrade sk
   expect(await query(`SELECT event_id FROM ${schema}.queue`)).toHaveLength(3)
 })
 
-test("an earlier release's routines survive an upgrade with grants that follow shared_roles", async () => {
+test('an upgrade keeps old routines, granting them to shared roles only if shared_roles is set', async () => {
   const schema = rig.newSchema()
   await rig.runScript(released.schemaSql({ schema, engine: 'mysql' }))
   const script = schemaSql({ schema, engine: 'mysql', from: released.schemaVersion })

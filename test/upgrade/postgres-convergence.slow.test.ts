@@ -20,7 +20,7 @@ const { database, query, context, install, newSchema, converge, doctor, write, m
 
 testConvergence(rig)
 
-test("a future release's new status column and function overload survive a rollback", async () => {
+test('older migrators keep a view column and a function overload added by a future release', async () => {
   const schema = await install()
   const definition = laterRelease(
     { sql: '', effects: [] },
@@ -115,7 +115,7 @@ test('the migrator advances stale sequences so that new events cannot overtake o
   await query(audit)
 })
 
-test('the migrator restores an edited function and reports an index until it can be rebuilt', async () => {
+test('the migrator restores an edited function even if duplicates block a unique index rebuild', async () => {
   const schema = await install()
   await query(
     `CREATE OR REPLACE FUNCTION ${schema}.put_off(p_crashes integer) RETURNS interval LANGUAGE sql AS 'SELECT now() - now()'`,
@@ -153,7 +153,7 @@ test.each(['CREATE', 'DROP'])(
 )
 
 test.each(['migrator', 'script'])(
-  "an upgrade by another user's %s gives new objects to the owner of the outbox",
+  "new objects belong to the outbox's owner if another user upgrades with the %s",
   async (tool) => {
     const schema = newSchema()
     const owner = await memberOf('outbox_monitor')
@@ -168,7 +168,7 @@ test.each(['migrator', 'script'])(
   },
 )
 
-test('a migrator that dies while it holds the lock on events blocks writers only for seconds', async () => {
+test('writes resume after a migrator dies while holding the lock on the events table', async () => {
   const schema = newSchema()
   await runScript(released.schemaSql({ schema }))
   const dying: SqlDatabase = {

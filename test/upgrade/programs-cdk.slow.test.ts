@@ -67,7 +67,7 @@ describe('the configuration files of release 6b76a10', () => {
     },
   )
 
-  it('replaces no stateful resource if the bus and canary are kept, even with the longest name', () => {
+  it('no stateful resource is replaced with naming: "legacy" and canary: "on"', () => {
     const minimal = readJson('examples/config/minimal.json') as current.StackConfig
     const { destinations } = readJson('examples/config/fifo-with-ordering.json') as current.StackConfig
     const json = {
@@ -109,7 +109,7 @@ describe('an app with the construct of release 6b76a10', () => {
     return outbox
   }
 
-  it('translates deprecated props with a warning for each', () => {
+  it('has its deprecated props translated, with a warning for each', () => {
     const stack = Stack.of(createOutbox(current))
     const template = Template.fromStack(stack)
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { Signal } from '../../../src/core/model/concurrency.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 
-describe('a signal', () => {
-  it('lets timers run, however often it is awaited with no time left', async () => {
+describe('Signal.wait', () => {
+  it('does not starve timers when called in a loop with a zero or negative timeout', async () => {
     const signal = new Signal(systemClock)
     let hasTimerRun = false
     setTimeout(() => (hasTimerRun = true), 0)
@@ -17,7 +17,7 @@ describe('a signal', () => {
     expect(hasTimerRun).toBe(true)
   })
 
-  it('ends only the next wait early if it is raised without a waiter', async () => {
+  it('returns early only once after a raise() that had no waiter', async () => {
     const signal = new Signal(systemClock)
     signal.raise()
     const startedAtMs = systemClock.nowMs()
@@ -29,7 +29,7 @@ describe('a signal', () => {
     expect(systemClock.nowMs() - startedAtMs).toBeLessThan(9_000)
   })
 
-  it('wakes its waiter', async () => {
+  it('returns early when raise() is called', async () => {
     const signal = new Signal(systemClock)
     const startedAtMs = systemClock.nowMs()
     const waiting = signal.wait(10_000)

@@ -58,11 +58,11 @@ const { CLOCK_SKEW_ERROR_CODES, THROTTLING_ERROR_CODES, TRANSIENT_ERROR_CODES } 
 >
 
 describe('an error that the SDK would retry', () => {
-  test.each(THROTTLING_ERROR_CODES)('%s is throttling', (name) => {
+  test.each(THROTTLING_ERROR_CODES)('%s is classified as not executed and retried with backoff', (name) => {
     expect(classify(createError(name))).toBe('not-executed, backoff')
   })
 
-  test.each(TRANSIENT_ERROR_CODES)('%s leaves the outcome unknown', (name) => {
+  test.each(TRANSIENT_ERROR_CODES)('%s is classified as ambiguous', (name) => {
     // The client raises a TimeoutError itself, so it has no status.
     expect(classify(createError(name, '', name === 'TimeoutError' ? null : 400))).toBe('ambiguous, backoff')
   })
@@ -74,7 +74,7 @@ describe('an error that the SDK would retry', () => {
     expect(classify(createError(name, '', 403))).toBe('permanent, never')
   })
 
-  test('a signature that expired in a frozen process is retried', () => {
+  test('a "Signature expired" error is retried briefly', () => {
     expect(classify(createError('InvalidSignatureException', 'Signature expired: 20260101T000000Z', 403))).toBe(
       'not-executed, briefly',
     )
@@ -256,7 +256,7 @@ test('errors recorded on Aurora are classified as permanent, except for the know
 describe('one-line error messages', () => {
   const formatMessage = (error: unknown): string => classifyFailure(error, target).error.message
 
-  test('a missing table names the database to migrate', () => {
+  test('the error for a missing table names the database to migrate', () => {
     expect(
       formatMessage(
         createError(
@@ -294,7 +294,7 @@ describe('one-line error messages', () => {
     expect(formatMessage(createError(name, message))).not.toMatch(/[\r\n]|undefined/)
   })
 
-  test('an unresolvable endpoint suggests checking that the region supports the Data API', () => {
+  test('a DNS error suggests checking that the region supports the Data API', () => {
     const dnsError = Object.assign(new Error('getaddrinfo ENOTFOUND rds-data.ap-south-2.amazonaws.com'), {
       code: 'ENOTFOUND',
     })
@@ -340,13 +340,13 @@ describe('one-line error messages', () => {
     ],
     ['ERROR: the transaction is still running a query of yours; SQLState: P0001', 'P0001', undefined],
     ["Database error code: 1062. Message: Duplicate entry '1' for key 'k'", undefined, 1062],
-  ])('a quoted value does not change the meaning of %s', (message, sqlState, errorNumber) => {
+  ])('user data that resembles a retryable error is ignored in: %s', (message, sqlState, errorNumber) => {
     const { error } = classifyFailure(createError('DatabaseErrorException', message), target)
 
     expect(error).toMatchObject({ kind: 'permanent', sqlState, errorNumber })
   })
 
-  test('an unreadable response is not quoted', () => {
+  test('the error for an unparsable response omits the response body', () => {
     expect(formatMessage(createError('SyntaxError', `Unexpected token '<', "s3cret" is not valid JSON`, 502))).toBe(
       'UnreadableAnswer: HTTP 502 without a readable body',
     )

@@ -52,7 +52,7 @@ async function send(
 }
 
 describe('a Data API call', () => {
-  test('is retried without being marked as repeated if it had no effect, even if it is not repeatable', async () => {
+  test('is retried after a failure that had no effect, even if the call is not idempotent', async () => {
     for (const error of [
       createServiceError('ThrottlingException'),
       sqlError('40001'),
@@ -67,7 +67,7 @@ describe('a Data API call', () => {
     }
   })
 
-  test('is retried and marked as repeated after an ambiguous failure if it is repeatable', async () => {
+  test('is retried and marked as repeated after an ambiguous failure if it is idempotent', async () => {
     const ambiguousError = createServiceError('InternalServerErrorException', '', 500)
 
     expect(await send([ambiguousError])).toMatchObject({ outcome: 'answered', repeated: true, sendings: 2 })
@@ -78,7 +78,7 @@ describe('a Data API call', () => {
     })
   })
 
-  test('is not retried after an ambiguous failure if it is not repeatable', async () => {
+  test('is not retried after an ambiguous failure if it is not idempotent', async () => {
     const ambiguousError = createServiceError('InternalServerErrorException', '', 500)
 
     expect(await send([ambiguousError], { retryOn: failuresWithoutEffect })).toMatchObject({
@@ -112,7 +112,7 @@ describe('a Data API call', () => {
     })
   })
 
-  test('is retried only a few times if the secret is unusable, since it may be in rotation', async () => {
+  test('is retried at most three times if the secret is invalid or unreadable', async () => {
     const invalidSecretResult = await send([createServiceError('InvalidSecretException')], { forever: true })
 
     expect(invalidSecretResult).toMatchObject({ outcome: 'permanent', sendings: 4, slept: [500, 1_000, 2_000] })
@@ -170,7 +170,7 @@ describe('the deadline', () => {
     expect(await send([null], { deadlineMs: 0 })).toMatchObject({ outcome: 'not-executed', sendings: 0 })
   })
 
-  test('aborts a running call, which is then ambiguous', async () => {
+  test('aborts a running call with an ambiguous error', async () => {
     const clock = new TestClock()
     const call = (signal: AbortSignal): Promise<never> =>
       new Promise((_, reject) =>
@@ -208,7 +208,7 @@ describe('after an ambiguous attempt', () => {
     expect(message).toMatch(/^an earlier attempt may have run; the last one failed with /)
   })
 
-  test('a deadline that passes during an overlong sleep is reported as ambiguous', async () => {
+  test('a deadline that expires during the retry delay is reported as ambiguous', async () => {
     const errors = [createServiceError('InternalServerErrorException', '', 500)]
 
     expect(await send(errors, { deadlineMs: 10_000, oversleepMs: 20_000 })).toMatchObject({

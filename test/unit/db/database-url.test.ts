@@ -125,7 +125,7 @@ test.each([
   expect(parseDatabaseUrl(text).warning?.split('ignores: ')[1]).toBe(ignored)
 })
 
-test('parses any percent-encoded password and never prints an unencoded one', () => {
+test('any password parses when percent-encoded and never leaks when unencoded', () => {
   const inspectResult = (text: string): string => {
     try {
       return inspect(parseDatabaseUrl(text))

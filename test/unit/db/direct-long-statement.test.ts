@@ -50,14 +50,14 @@ async function runToCompletion(work: Promise<unknown>): Promise<string> {
   return outcome
 }
 
-it("a schema change on MySQL runs until the migration's deadline", async () => {
+it("a ten-minute MySQL index build times out only if the migration's deadline is shorter", async () => {
   expect(await runToCompletion(migration.buildIndex(createSlowDatabase(3_600_000).context, [ADD_KEY]))).toBe('done')
   expect(await runToCompletion(migration.buildIndex(createSlowDatabase(300_000).context, [ADD_KEY]))).toContain(
     'timed out',
   )
 })
 
-it('an ordinary statement times out even if its deadline is an hour away', async () => {
+it('a ten-minute statement outside a migration times out despite a one-hour deadline', async () => {
   expect(
     await runToCompletion(createSlowDatabase(3_600_000).transaction.execute({ sql: ADD_KEY, repeatable: false })),
   ).toContain('timed out')

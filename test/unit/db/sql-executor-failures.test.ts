@@ -129,7 +129,7 @@ describe('a statement through the Data API', () => {
 })
 
 describe('an SDK client', () => {
-  test('is rejected before anything is sent if it has its own retries', async () => {
+  test('is rejected before anything is sent if its maxAttempts is above 1', async () => {
     await startDatabase(done)
     const retryingClient = new RDSDataClient({ endpoint: server!.endpoint, region: 'us-east-1', credentials })
     const database = createDataApiDatabase({ ...arns, client: retryingClient })
@@ -162,7 +162,7 @@ describe('an SDK client', () => {
 })
 
 describe('beginning a transaction', () => {
-  test('is retried after any failure, because an orphaned transaction expires', async () => {
+  test('is retried if the database is resuming or unavailable or the connection is reset', async () => {
     const database = await startDatabase(resuming, 'reset', unavailable, begun)
 
     expect((await database.begin()).transactionId).toBe('tx-1')
@@ -186,7 +186,7 @@ describe('inside a transaction', () => {
     expect(server?.calls[2]?.body).toContain('"sql":"second"')
   })
 
-  test('a statement that was not executed is sent again in the same transaction', async () => {
+  test('a throttled statement is retried', async () => {
     const database = await startDatabase(begun, throttled, done)
     const tx = await database.begin()
 
@@ -206,7 +206,7 @@ describe('inside a transaction', () => {
     expect(listOperations()).toEqual(['BeginTransaction', 'Execute', 'RollbackTransaction'])
   })
 
-  test('a lost response loses the transaction even for a repeatable statement, which may still be running', async () => {
+  test('a connection reset fails the transaction even if the statement is repeatable', async () => {
     const database = await startDatabase(begun, 'reset', done)
     const tx = await database.begin()
 
@@ -238,7 +238,7 @@ describe('inside a transaction', () => {
     await expect(tx.execute(insert)).rejects.toMatchObject({ kind: 'transaction-lost' })
   })
 
-  test("a service's own error is not mistaken for an expired transaction", async () => {
+  test("an application's SQL error is not mistaken for an expired transaction", async () => {
     const message = 'ERROR: Transaction 42 is not found; SQLState: P0001'
     const database = await startDatabase(begun, { error: 'DatabaseErrorException', status: 400, message })
     const tx = await database.begin()
@@ -278,7 +278,7 @@ describe('a commit', () => {
   })
 
   test.each(['TransactionNotFoundException', 'NotFoundException'])(
-    'reports a lost transaction if its first attempt finds none (%s)',
+    'reports a lost transaction if the first attempt fails with %s',
     async (error) => {
       const database = await startDatabase(begun, { error, status: 404 })
       const tx = await database.begin()
@@ -289,7 +289,7 @@ describe('a commit', () => {
     },
   )
 
-  test('is known to have failed if it stays in doubt and a rollback then succeeds', async () => {
+  test('with an unknown outcome is reported as rolled back if a later rollback succeeds', async () => {
     const database = await startDatabase(begun, unavailable, unavailable, done)
     const tx = await database.begin()
 
@@ -297,7 +297,7 @@ describe('a commit', () => {
     expect(await tx.end()).toBe('rolled-back')
   })
 
-  test('stays ambiguous if the rollback that should resolve it finds no transaction', async () => {
+  test('with an unknown outcome stays unresolved if a later rollback finds no transaction', async () => {
     const database = await startDatabase(begun, unavailable, unavailable, notFound)
     const tx = await database.begin()
 
@@ -343,7 +343,7 @@ describe('a rollback', () => {
     expect(await tx.end()).toBe('rolled-back')
   })
 
-  test('waits for an earlier call that is still running', async () => {
+  test('is retried while the transaction is still running a query', async () => {
     const busy = {
       error: 'DatabaseErrorException',
       status: 400,

@@ -67,14 +67,14 @@ describe('an invalid destination', () => {
     ['an unescaped slash in its virtual host', { ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
     ['a 256-byte routing key', { ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must be at most 255 bytes'],
     ['a remote broker but no secret', rabbitmq, 'needs secretArn or secretEnv'],
-  ])('is rejected in the file without quoting a credential if it has %s', (_, partner, message) => {
+  ])('is rejected in the configuration file without leaking credentials if it has %s', (_, partner, message) => {
     const parse = (): unknown => parsePartialConfig({ destinations: { partner } })
 
     expect(parse).toThrow(message)
     expect(parse).not.toThrow('private')
   })
 
-  it('is rejected in the environment without quoting a credential', () => {
+  it('is rejected in OUTBOX_DESTINATIONS without leaking the URL', () => {
     const { destinations } = relaySettings
     const environment = { [destinations.env]: JSON.stringify({ partner: { ...webhook, format: 'xml' } }) }
 
@@ -88,7 +88,7 @@ it('allowHttp permits plain HTTP to a remote host in the configuration file', ()
   expect(parsePartialConfig({ destinations: { partner } }).destinations).toEqual({ partner })
 })
 
-it('plain HTTP to a remote host requires allowHttp in the environment', () => {
+it('plain HTTP to a remote host requires allowHttp in OUTBOX_DESTINATIONS', () => {
   const partner = { type: 'webhook', url: 'http://orders:8080/events', allowHttp: true }
   const { destinations } = relaySettings
   const parse = (destination: object): unknown =>
@@ -98,7 +98,7 @@ it('plain HTTP to a remote host requires allowHttp in the environment', () => {
   expect(() => parse({ ...partner, allowHttp: undefined })).toThrow('allowHttp')
 })
 
-it('a cached secret is refreshed sooner after a rejection and reused while it is unreadable', async () => {
+it('the secret cache reloads after 5 minutes, or after 5 s if refresh() is called', async () => {
   let nowMs = 0
   const reader = createSecretReader({ secretEnv: 'TEST_SECRET' }, (text) => text, { clock: { nowMs: () => nowMs } })
   const readAfter = (seconds: number, stored: string): Promise<string | undefined> => {
@@ -155,7 +155,7 @@ it('a malformed rotated secret is logged once while delivery continues with the 
   expect(JSON.stringify(telemetry.logs)).not.toContain('private')
 })
 
-it('a process does not start with malformed credentials in its environment', async () => {
+it('the startup check rejects malformed credentials in the secretEnv variable', async () => {
   vi.stubEnv('TEST_SECRET', 'relay:private')
   const source = { secretEnv: 'TEST_SECRET' }
   const reader = createSecretReader(source, (json, warn) => parseLogin(rabbitmq.url, json, warn))

@@ -5,7 +5,7 @@ import { buildTransformProperties } from '../../../src/destinations/debezium/tra
 const source = { header: 'any' }
 
 // Terraform sorts object keys, but the file that the connector is generated from may use any order.
-test('a connector restores the headers of a relay that lists them in another order', () => {
+test('the Debezium connector maps headers correctly if the relay lists them in another order', () => {
   const connector = buildTransformProperties([{ headers: { tenant: source, id: source } }])
   const headers = new Map([[Buffer.from('tenant'), Buffer.from('acme')]])
   const shape = createFeedShaper({ headers: { id: source, tenant: source } })

@@ -65,7 +65,7 @@ describe('the destination check', () => {
   const getMissingCounts = () =>
     telemetry.metrics.filter(({ name }) => name === 'DestinationsMissing').map(({ value }) => value)
 
-  it('caches each description until the refresh interval has passed', async () => {
+  it('caches its result until the refresh interval has passed', async () => {
     expect(await readState()).toEqual({ maxBytes: 262_144, problem: undefined })
 
     respond = respondWith(1_048_576)
@@ -78,7 +78,7 @@ describe('the destination check', () => {
     expect(REFRESH_MS).toBeLessThan(60_000)
   })
 
-  it('keeps its last result and logs once per outage', async () => {
+  it('keeps the last known size limit during an outage, which it logs once', async () => {
     respond = denied
     expect((await readRefreshedState())?.maxBytes).toBeUndefined()
     expect((await readRefreshedState())?.maxBytes).toBeUndefined()
@@ -144,7 +144,7 @@ describe('the destination check', () => {
     expect(getMissingCounts()).toEqual([1])
   })
 
-  it('accepts another account if it is configured explicitly', async () => {
+  it('accepts a queue in another account if the queue URL names that account', async () => {
     const queue = 'https://sqs.us-east-1.amazonaws.com/999999999999/orders'
     check = new DestinationCheck(new Map([['bus', bus(queue)]]), clock)
     respond = respondWith(undefined, '999999999999')
@@ -240,7 +240,7 @@ describe('describing a destination', () => {
     await service.stop()
   })
 
-  it('a queue is described in one call', async () => {
+  it('describeQueue reads the ARN and size limit in one GetQueueAttributes call', async () => {
     service.script({ status: 200, body: { Attributes: { MaximumMessageSize: '262144', QueueArn: queueArn } } })
     expect(await describeQueue(sqs, queueUrl, createTimeoutSignal())).toEqual({ arn: queueArn, maxBytes: 262_144 })
     expect(service.requests).toMatchObject([
@@ -254,7 +254,7 @@ describe('describing a destination', () => {
     expect(await describeQueue(sqs, queueUrl, createTimeoutSignal())).toEqual({ arn: undefined, maxBytes: undefined })
   })
 
-  it('a topic is described by its attributes even if some are missing', async () => {
+  it('describeTopic tolerates a missing TopicArn or MaximumMessageSize attribute', async () => {
     const attributes = (entries: string) => ({
       status: 200,
       headers: { 'content-type': 'text/xml' },
@@ -290,7 +290,7 @@ describe('describing a destination', () => {
     expect(service.requests).toMatchObject([{ body: { Name: arn(ownAccount) } }])
   })
 
-  it('a bus in another account is not described, because the response would be about this account', async () => {
+  it('describeBus rejects a bus in another account without sending a request', async () => {
     const sent = service.requests.length
 
     await expect(describeBus(events, arn('999999999999'), ownAccount, createTimeoutSignal())).rejects.toMatchObject({

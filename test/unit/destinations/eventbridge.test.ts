@@ -137,7 +137,7 @@ describe('an EventBridge entry', () => {
     })
   })
 
-  it('is rejected above a lower configured limit', () => {
+  it("is rejected if it exceeds the destination's maxBytes", () => {
     const overhead = prepare(outboundEvent({ payload: '{"a":""}' }), { format: 'raw' }).bytes
     const event = (bytes: number) => outboundEvent({ payload: `{"a":"${'x'.repeat(bytes - overhead)}"}` })
 
@@ -157,8 +157,8 @@ describe('an EventBridge entry', () => {
   })
 })
 
-describe('an EventBridge response', () => {
-  it('is matched to entries by index, including failures with status 200', async () => {
+describe('EventBridge response handling', () => {
+  it('matches results to entries by index, including failures with status 200', async () => {
     const entries = await publishWithResponse({
       FailedEntryCount: 1,
       Entries: [{ EventId: 'm-a' }, { ErrorCode: 'InternalFailure', ErrorMessage: 'try again' }, { EventId: 'm-c' }],
@@ -185,7 +185,7 @@ describe('an EventBridge response', () => {
     expect(entries.map(({ kind }) => kind)).toEqual(['missing', 'refused', 'accepted'])
   })
 
-  it("is ignored for every entry if its length differs from the request's", async () => {
+  it('treats every result as missing if the response has the wrong number of entries', async () => {
     for (const Entries of [
       undefined,
       [],
@@ -212,7 +212,7 @@ describe('an EventBridge response', () => {
     expect(await classifyEntry('InvalidArgument', 'Parameter Source is not valid.')).toBe('unclear')
   })
 
-  it('classifies a throttled entry as busy', async () => {
+  it('classifies a throttled entry as a "busy" fault', async () => {
     expect(await classifyEntry('ThrottlingException')).toBe('busy')
   })
 
@@ -226,7 +226,7 @@ describe('an EventBridge response', () => {
     'InternalException',
     'RedactionFailure',
     'SomethingNew',
-  ])('classifies the entry error %s as unclear', async (code) => {
+  ])('classifies the entry error %s as an "unclear" fault', async (code) => {
     expect(await classifyEntry(code)).toBe('unclear')
   })
 })

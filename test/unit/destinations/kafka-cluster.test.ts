@@ -18,7 +18,7 @@ const message = { eventId: 'a', bytes: 1, entry }
 const peek = <Value>(promise: Promise<Value>): Promise<Value | 'waiting'> =>
   Promise.race([promise, new Promise<'waiting'>((resolve) => setImmediate(resolve, 'waiting'))])
 
-describe("a broker's queue", () => {
+describe('the request queue for a Kafka broker', () => {
   function setUp() {
     const clock = new TestClock()
     const queue = new BrokerQueue(clock)
@@ -68,7 +68,7 @@ describe("a broker's queue", () => {
     expect(queue.throttleMs).toBe(10_000)
   })
 
-  it('rejects a request if the previous one has no response by its deadline', async () => {
+  it('rejects a waiting request at its deadline if the previous request is still in flight', async () => {
     const { clock, enter } = setUp()
     await enter(500_000)
     const next = enter(1000)
@@ -79,7 +79,7 @@ describe("a broker's queue", () => {
   })
 })
 
-it('exceeding a Kafka quota pauses the destination for the throttle time', () => {
+it("Kafka throttling is reported as a RetryAfter fault with the broker's throttle time", () => {
   expect(createThrottlingFault(9000.2)).toMatchObject({ fault: 'busy', code: 'RetryAfter', retryAfterMs: 9001 })
 })
 
@@ -88,7 +88,7 @@ it('the advice for RetryAfter mentions the quota for Kafka and the endpoint for 
   expect(adviseOnError('RetryAfter', 'https://example.com')?.advice).toContain('endpoint')
 })
 
-describe('the list of servers', () => {
+describe('the Kafka bootstrap server list', () => {
   it('lists discovered brokers after the configured ones until they leave the cluster', () => {
     const servers = new ServerList(['b1:9092', 'alias:9092'])
 
@@ -99,7 +99,7 @@ describe('the list of servers', () => {
     expect(servers.inOrder()).toEqual(['b1:9092', 'alias:9092', 'b2:9092'])
   })
 
-  it('rotates after a failure until the next pass restores the configured order', () => {
+  it('keeps its rotated order until preferConfigured() is called', () => {
     const servers = new ServerList(['alias:9092'])
 
     servers.remember([broker(1), broker(2)])
@@ -165,7 +165,7 @@ describe('a failing Kafka partition', () => {
     expect(result).toMatchObject(expected)
   })
 
-  it('gets no records without a key while it has no leader', () => {
+  it('is skipped for unkeyed records while it has no leader', () => {
     const partitions = [...Array.from({ length: 999 }, () => offline), buildPartition(1)]
 
     expect(assign([message], partitions, () => 0)).toEqual([new Map([[999, [message]]])])

@@ -37,7 +37,7 @@ describe("a Kafka destination's configuration", () => {
     expect(() => parse(changes)).toThrow(message)
   })
 
-  it('uses TLS unless every server is on loopback, or it is turned off', () => {
+  it('uses TLS unless tls is false or every server is on loopback', () => {
     expect(usesTls(parse({ bootstrapServers: 'localhost:9092, [::1]:9092' }))).toBe(false)
     expect(usesTls(parse({ bootstrapServers: 'localhost:9092,localhost.example:9092' }))).toBe(true)
     expect(usesTls(parse({ tls: false }))).toBe(false)
@@ -63,7 +63,7 @@ describe("a Kafka destination's configuration", () => {
 
 describe('the Kafka publisher', () => {
   it.each(['20.19.0', '22.21.1', '23.11.0', '24.5.0'])(
-    'reports that Node.js %s is too old without charging an event',
+    'reports KafkaClientMissing on the unsupported Node.js %s',
     async (version) => {
       expect(await loadClient(version).catch(classifyKafkaClientError)).toMatchObject({
         fault: 'busy',
@@ -88,7 +88,7 @@ describe('the Kafka publisher', () => {
     expect(prepared.ok && prepared.message.entry.value?.toString()).toContain('"partitionkey":"\uFFFF"')
   })
 
-  it("keeps one leader's acknowledgment and charges no event when another has too few replicas", async () => {
+  it('rejects only the events for a partition that has too few in-sync replicas', async () => {
     const entry = { orderingKey: null, key: undefined, value: Buffer.alloc(0), headers: new Map<Buffer, Buffer>() }
     const messages = ['a', 'b'].map((eventId) => ({ eventId, bytes: 1, entry }))
     const results = new Map<number, PublishResult>([

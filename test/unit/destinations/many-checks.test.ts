@@ -106,7 +106,7 @@ it.each([
   ['gets its events if the retry fails too', [unavailable, unavailable], [true], 1],
   ['gets its events without a retry if access is denied', [failWith('AccessDeniedException')], [true], 1],
   ['stays missing without a retry', [missing, hangs], [false, false], 1],
-])('a bus whose first check fails %s', async (_, script, sendsPerRun, warnings) => {
+])('a bus whose DescribeEventBus call fails %s', async (_, script, sendsPerRun, warnings) => {
   const { run, checked, telemetry } = setUpRelay(script)
 
   for (const sends of sendsPerRun) {
@@ -116,7 +116,7 @@ it.each([
   expect(telemetry.logged('destination-unchecked')).toHaveLength(warnings)
 })
 
-it('skips a retry that could end more than four seconds into the run', async () => {
+it('a failed bus check is not retried if that could delay the run by over four seconds', async () => {
   const blocksTheProcess = () => {
     vi.advanceTimersByTime(3100)
     return unavailable()
@@ -125,7 +125,7 @@ it('skips a retry that could end more than four seconds into the run', async () 
   expect(await setUpRelay([blocksTheProcess, hangs]).run()).toEqual({ delayMs: 3100, sends: true })
 })
 
-it('lets responses arrive between the checks that it starts late', async () => {
+it('checks that were queued behind hanging checks start one per event loop iteration', async () => {
   let calls = 0
   let unread = 0
   let peak = 0

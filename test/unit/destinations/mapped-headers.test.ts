@@ -39,8 +39,8 @@ const encoders = {
   webhook: (event: OutboundEvent) => encodeForWebhook(event, { headers, source: 'shop', limit }),
 }
 
-describe('mapped headers', () => {
-  it('add only the configured headers, columns and constants after the built-in headers', () => {
+describe('the headers option', () => {
+  it('adds only the configured headers, columns and constants after the built-in headers', () => {
     const event = outboundEvent({ aggregateType: 'order', headers: '{"tenant-id": "t1", "Secret": "s"}' })
     const mapping = {
       ...headers,
@@ -69,7 +69,7 @@ describe('mapped headers', () => {
     ['{"Tenant-Id": ""}', ''],
     ['{"Tenant-Id": null}', null],
     ['{"tenant-id": "other", "Tenant-Id": "exact"}', 'exact'],
-  ])('copy the value from %s to a Kafka record without built-in headers', (json, value) => {
+  ])('copies the value from %s to a Kafka record with ownHeaders: false', (json, value) => {
     expect(recordHeaders({ ownHeaders: false, headers }, outboundEvent({ headers: json }))).toEqual([['tenant', value]])
   })
 
@@ -79,7 +79,7 @@ describe('mapped headers', () => {
     ['half a surrogate pair', 'private\uD83D', 'InvalidHeader', Object.keys(encoders)],
     ['an object', { private: 1 }, 'InvalidHeader', Object.keys(encoders)],
     ['8,000 bytes', 'private.'.repeat(1000), 'HeadersTooLarge', ['rabbitmq', 'webhook']],
-  ])('reject a value with %s at destinations that forbid it, without quoting it', (_, value, code, kinds) => {
+  ])('rejects a value with %s at destinations that forbid it, without leaking the value', (_, value, code, kinds) => {
     const rejections = Object.entries(encoders).flatMap(([kind, encode]) => {
       const preparation = encode(withTenant(value))
       return preparation.ok ? [] : [{ kind, code: preparation.code, quotes: preparation.reason.includes('private') }]
@@ -88,14 +88,14 @@ describe('mapped headers', () => {
     expect(rejections).toEqual(kinds.map((kind) => ({ kind, code, quotes: false })))
   })
 
-  it.each(['kafka', 'sns', 'sqs'] as const)('count towards the size of a message on %s', (kind) => {
+  it.each(['kafka', 'sns', 'sqs'] as const)('adds to the message size that is checked against the %s limit', (kind) => {
     const payload = JSON.stringify(['x'.repeat(90_000)])
 
     expect(encoders[kind]({ ...outboundEvent({ headers: `{"other": "${'x'.repeat(6000)}"}` }), payload }).ok).toBe(true)
     expect(encoders[kind]({ ...withTenant('x'.repeat(6000)), payload })).toMatchObject({ code: 'TooLarge' })
   })
 
-  it.each(['sns', 'sqs'] as const)('become attributes on %s unless they are empty', (kind) => {
+  it.each(['sns', 'sqs'] as const)('sets %s message attributes only for non-empty values', (kind) => {
     const encodeAttribute = (value: unknown): unknown =>
       getEntry<{ MessageAttributes?: Record<string, unknown> }>(encoders[kind](withTenant(value))).MessageAttributes?.[
         'tenant'
@@ -108,7 +108,7 @@ describe('mapped headers', () => {
     ])
   })
 
-  it('are headers on RabbitMQ', () => {
+  it('sets RabbitMQ message headers', () => {
     expect(getEntry(encoders.rabbitmq(withTenant('東京'))).options.headers).toEqual({
       eventId: id,
       eventType: 'OrderCreated',
@@ -116,7 +116,7 @@ describe('mapped headers', () => {
     })
   })
 
-  it("reach a webhook as UTF-8 without overriding the secret's headers", async () => {
+  it("sends UTF-8 headers to a webhook without overriding the secret's headers", async () => {
     const endpoint = await startWebhookEndpoint()
     const mapping = { ...headers, 'X-Api-Key': { header: 'Tenant-Id' } }
     const publisher = openPublisher(

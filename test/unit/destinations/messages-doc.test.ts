@@ -53,7 +53,7 @@ const eventBridge = (format: 'cloudevents' | 'raw') =>
   )
 
 describe('docs/reference/messages.md', () => {
-  it('inserts the row that its examples show', () => {
+  it('has a sample INSERT whose values match the example messages', () => {
     for (const text of [
       event.id,
       event.eventType,

@@ -58,7 +58,7 @@ describe.each(types)('a destination of type %s', (type) => {
   })
 
   // On Node.js 20, Kafka's client does not load, so its request fails before the timeout.
-  it('exposes its request limits and aborts a request after its own timeout', async () => {
+  it("uses its own requestTimeoutMs instead of the relay's", async () => {
     const publisher = await open(parseDestination({ ...buildConfigs(await startSilentServer())[type], ...pace }))
 
     expect(publisher.pace).toEqual(pace)

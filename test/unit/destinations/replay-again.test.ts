@@ -83,7 +83,7 @@ describe.each(Object.entries(kinds))('an event delivered through %s', (kind, del
     expect(deliver(again, messageOptions)).toEqual({ ...first, id: original.id, replayid: replayId })
   })
 
-  test("a raw payload that is a CloudEvent with the event's id gets the replay id too", () => {
+  test('has the replay ID after replay --again if its raw payload is itself a CloudEvent', () => {
     const customEvent = { specversion: '1.0', id: original.id, type: 'Own', data: {} }
 
     expect(deliver({ ...again, payload: JSON.stringify(customEvent) }, { format: 'raw' })).toEqual({
@@ -99,7 +99,7 @@ test.each([
   [7, 'raw', false, ['traceparent']],
   [7, 'cloudevents', true, ['traceparent']],
 ])(
-  'with %i mapped headers, the %s format and again: %s, the ten SQS attributes include %j',
+  'with %i mapped headers, the %s format and again: %s, the SQS attributes include %j',
   (count, format, isAgain, names) => {
     const headers = Object.fromEntries(Array.from({ length: count }, (_, index) => [`h${index}`, { value: 'v' }]))
     const { MessageAttributes = {} } = queueEntry({ ...again, again: isAgain }, { format, headers })
@@ -110,7 +110,7 @@ test.each([
   },
 )
 
-test("a Kafka record without the relay's own headers still has the replay id", () => {
+test('a replayed Kafka record has the replay ID even with ownHeaders: false', () => {
   const headers = { id: { column: 'id' }, eventType: { column: 'event_type' } }
 
   expect(kinds.kafka(again, { format: 'raw', ownHeaders: false, headers })).toMatchObject({
@@ -119,7 +119,7 @@ test("a Kafka record without the relay's own headers still has the replay id", (
   })
 })
 
-test('a raw Kafka record that is a CloudEvent needs no other header for its replay id', () => {
+test('a replayed raw CloudEvent on Kafka has the replay ID even without any other headers', () => {
   const customEvent = { specversion: '1.0', id: 'order-42-created', type: 'Own', data: {} }
   const received = kinds.kafka({ ...again, payload: JSON.stringify(customEvent) }, { format: 'raw', ownHeaders: false })
 

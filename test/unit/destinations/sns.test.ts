@@ -106,21 +106,21 @@ describe('an SNS message', () => {
     })
   })
 
-  it('never has more attributes than a raw subscription delivers, however many headers there are', () => {
+  it('has only three attributes even if the event has 50 headers', () => {
     const headers = Object.fromEntries(Array.from({ length: 50 }, (_, index) => [`header${index}`, 'x']))
     const { entry } = prepare(outboundEvent({ headers: JSON.stringify({ ...headers, traceparent }) }))
 
     expect(Object.keys(entry.MessageAttributes!)).toEqual(['eventId', 'eventType', 'traceparent'])
   })
 
-  it('counts text, attribute names, types and values in bytes of UTF-8', () => {
+  it('is sized as the UTF-8 bytes of its body and its attribute names, types and values', () => {
     const event = outboundEvent({ id: 'id', eventType: 'é', payload: '{"a":"€"}' })
 
     // The payload is 11 bytes. Each attribute adds its name, the type "String" (6) and a 2-byte value.
     expect(prepare(event, { format: 'raw' }).bytes).toBe(11 + ('eventId'.length + 6 + 2) + ('eventType'.length + 6 + 2))
   })
 
-  it('is rejected only above 262,144 bytes, with its size and the source of the limit', () => {
+  it('is rejected as TooLarge only above 262,144 bytes by default', () => {
     expect(createPublisher({ format: 'raw' }).prepare(outboundEvent({ payload: buildPayload(262_144) }))).toMatchObject(
       {
         ok: true,
@@ -134,7 +134,7 @@ describe('an SNS message', () => {
     })
   })
 
-  it("is limited by the topic's attribute and the destination's setting, or else by the default of SNS", () => {
+  it('is limited to the lower of MaximumMessageSize and maxBytes, or 256 KiB without either', () => {
     const limits = (ownMaxBytes: number | undefined, maxBytes?: number) =>
       createPublisher({ maxBytes }, ownMaxBytes).limits
     const attribute = 'its attribute MaximumMessageSize'
@@ -206,8 +206,8 @@ it('a message to a standard topic does not use the ordering key as a group', () 
   expect(prepare(outboundEvent({ orderingKey: 'customer-7' })).entry).not.toHaveProperty('MessageGroupId')
 })
 
-describe('an SNS response', () => {
-  it("is matched by Id in any order, with each entry's index as its Id", async () => {
+describe('SNS response handling', () => {
+  it('matches results to entries by Id in any order', async () => {
     const entries = await publishWithResponse(
       accepted('2', '0'),
       failed({ id: '1', code: 'InternalError', senderFault: false }),
@@ -230,7 +230,7 @@ describe('an SNS response', () => {
     })
   })
 
-  it('never counts an entry as accepted if it is in both lists or in neither', async () => {
+  it('never accepts an entry that is in both Successful and Failed, or in neither', async () => {
     const entries = await publishWithResponse(
       accepted('0', '7'),
       failed({ id: '0', code: 'InternalError', senderFault: false }),
@@ -256,13 +256,13 @@ describe('an SNS response', () => {
   })
 
   it.each(['AuthorizationError', 'NotFound', 'KMSAccessDenied', 'KMSOptInRequired'])(
-    'classifies the entry error %s as unclear despite SenderFault',
+    'does not attribute the entry error %s to the event despite SenderFault',
     async (code) => {
       expect(await classifyEntry(code, true)).toBe('unclear')
     },
   )
 
-  it.each(['KMSThrottling', 'Throttled'])('classifies the entry error %s as busy', async (code) => {
+  it.each(['KMSThrottling', 'Throttled'])('classifies the entry error %s as a "busy" fault', async (code) => {
     expect(await classifyEntry(code, true)).toBe('busy')
   })
 
@@ -270,7 +270,7 @@ describe('an SNS response', () => {
     expect(await classifyEntry('InvalidParameter', true, 'Invalid parameter: TopicArn')).toBe('unclear')
   })
 
-  it('classifies an internal error as unclear', async () => {
+  it('classifies InternalError as an "unclear" fault', async () => {
     expect(await classifyEntry('InternalError', false)).toBe('unclear')
   })
 })

@@ -91,14 +91,14 @@ describe('an SQS message', () => {
     expect(Object.keys(prepare(event).entry.MessageAttributes ?? {})).toEqual(['eventId', 'eventType'])
   })
 
-  it('counts body, attribute names, types and values in bytes of UTF-8', () => {
+  it('is sized as the UTF-8 bytes of its body and its attribute names, types and values', () => {
     const event = outboundEvent({ id: 'id', eventType: 'é', payload: '{"a":"€"}' })
 
     // The payload is 11 bytes. Each attribute adds its name, the type "String" (6) and a 2-byte value.
     expect(prepare(event, { format: 'raw' }).bytes).toBe(11 + ('eventId'.length + 6 + 2) + ('eventType'.length + 6 + 2))
   })
 
-  it("is rejected only above the queue's limit, with its size and that limit", () => {
+  it("is rejected as TooLarge only above 1 MiB or the destination's maxBytes", () => {
     expect(
       createPublisher({ format: 'raw' }).prepare(outboundEvent({ payload: buildPayload(1_048_576) })),
     ).toMatchObject({
@@ -117,7 +117,7 @@ describe('an SQS message', () => {
     })
   })
 
-  it("is limited by the smallest of the SQS maximum, the queue's attribute and the destination's setting", () => {
+  it('is limited to the lowest of 1 MiB, MaximumMessageSize and maxBytes', () => {
     const limits = (ownMaxBytes: number | undefined, maxBytes?: number) =>
       createPublisher({ maxBytes }, ownMaxBytes).limits
     const commonLimits = { maxEntries: 10 }
@@ -195,8 +195,8 @@ it('a message to a standard queue does not use the ordering key as a group', () 
   expect(prepare(outboundEvent({ orderingKey: 'customer-7' })).entry).not.toHaveProperty('MessageGroupId')
 })
 
-describe('an SQS response', () => {
-  it("is matched by Id in any order, with each entry's index as its Id", async () => {
+describe('SQS response handling', () => {
+  it('matches results to entries by Id in any order', async () => {
     const entries = await publishWithResponse({
       Successful: [
         { Id: '2', MessageId: 'm-c', MD5OfMessageBody: 'not looked at' },
@@ -217,7 +217,7 @@ describe('an SQS response', () => {
     })
   })
 
-  it('can omit the Successful or Failed list', async () => {
+  it('tolerates a missing Successful or Failed list', async () => {
     const Successful = ['0', '1', '2'].map((Id) => ({ Id, MessageId: Id, MD5OfMessageBody: '' }))
 
     expect((await publishWithResponse({ Successful })).map(({ kind }) => kind)).toEqual([
@@ -231,7 +231,7 @@ describe('an SQS response', () => {
     expect((await publishWithResponse({})).map(({ kind }) => kind)).toEqual(['missing', 'missing', 'missing'])
   })
 
-  it('never counts an entry as accepted if it is in both lists or in neither', async () => {
+  it('never accepts an entry that is in both Successful and Failed, or in neither', async () => {
     const entries = await publishWithResponse({
       Successful: [
         { Id: '0', MessageId: 'm' },
@@ -263,12 +263,12 @@ describe('an SQS response', () => {
     'AWS.SimpleQueueService.NonExistentQueue',
     'KmsAccessDenied',
     'KMS.DisabledException',
-  ])('classifies the entry error %s as unclear despite SenderFault', async (code) => {
+  ])('does not attribute the entry error %s to the event despite SenderFault', async (code) => {
     expect(await classifyEntry(code, true)).toBe('unclear')
   })
 
   it.each(['KmsThrottled', 'RequestThrottled', 'ThrottlingException'])(
-    'classifies the entry error %s as busy',
+    'classifies the entry error %s as a "busy" fault',
     async (code) => {
       expect(await classifyEntry(code, true)).toBe('busy')
     },
@@ -284,7 +284,7 @@ describe('an SQS response', () => {
     ).toBe('unclear')
   })
 
-  it('classifies an internal error or a missing code as unclear', async () => {
+  it('classifies InternalError or a missing error code as an "unclear" fault', async () => {
     expect(await classifyEntry('InternalError', false)).toBe('unclear')
     expect(await classifyEntry(undefined, false)).toBe('unclear')
   })

@@ -17,7 +17,7 @@ const ROOT = 'Root=1-67891233-abcdef012345678912345678'
 const TRACE = `${ROOT};Parent=53995c3f42cd8ad8;Sampled=1`
 const TRACE_IN_LAMBDA = `${TRACE};Lineage=15:a87bd80c:15`
 
-it("unlike a plain SDK client, publishers and the doorbell do not send their invocation's trace header", async () => {
+it("publishers and doorbell.ring() do not forward the Lambda invocation's X-Ray header", async () => {
   const service = await startScriptedService()
   onTestFinished(async () => {
     vi.unstubAllEnvs()
@@ -74,7 +74,7 @@ describe("an event's own trace header", () => {
     expect(encoded.ok && encoded.message.entry.MessageSystemAttributes?.AWSTraceHeader?.StringValue).toBe(expected)
   })
 
-  it('reaches EventBridge without the loop counter', () => {
+  it("reaches EventBridge without Lambda's Lineage field", () => {
     const encoded = encodeForBus(
       tracedEvent(TRACE_IN_LAMBDA),
       { type: 'eventbridge', eventBusName: 'bus' },

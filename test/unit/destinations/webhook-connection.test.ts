@@ -82,7 +82,7 @@ describe('through a proxy', () => {
   })
 
   it.each([403, 407, 413])(
-    'a tunnel rejected with status %i is a proxy failure that charges no event',
+    'a CONNECT request rejected with status %i is reported as WebhookProxyFailed',
     async (status) => {
       const proxy = await startProxy((await startWebhookEndpoint(server)).port, 'relay:private@')
       proxy.status = status
@@ -96,7 +96,7 @@ describe('through a proxy', () => {
     },
   )
 
-  it('the timeout covers the wait for a tunnel', async () => {
+  it('a request times out if the proxy never responds to CONNECT', async () => {
     const proxy = await startProxy((await startWebhookEndpoint(server)).port)
     proxy.status = undefined
     const timeOut = startRequest(openPublisher(connect, partner))
@@ -114,7 +114,7 @@ describe('through a proxy', () => {
   })
 })
 
-describe('the proxy environment', () => {
+describe('the proxy from the environment', () => {
   const HTTPS_PROXY = 'http://proxy.test:3128'
 
   function resolveProxy(url: string, env: Record<string, string>, useEnvProxy?: boolean, execArgv: string[] = []) {
@@ -186,7 +186,7 @@ describe('the proxy environment', () => {
     expect(direct).toEqual(isDirect ? values : [])
   })
 
-  it('prefers the lowercase variable even if its address has no scheme', () => {
+  it('is read from https_proxy before HTTPS_PROXY, even without a URL scheme', () => {
     expect(resolveProxy('https://a.test', { HTTPS_PROXY, https_proxy: 'lower.test:8080' }, true).proxy).toBe(
       'http://lower.test:8080',
     )
@@ -202,7 +202,7 @@ describe('the proxy environment', () => {
       { HTTPS_PROXY: 'socks5://relay:private@proxy.test' },
       'HTTPS_PROXY is ignored because it is not an http:// or https:// URL',
     ],
-  ])('%j causes a warning that the relay connects directly', (env, warning) => {
+  ])('is ignored with a warning if the environment is %j', (env, warning) => {
     expect(resolveProxy('https://a.test', env, true)).toEqual({ warnings: [`${warning}. The relay connects directly`] })
   })
 })
@@ -215,7 +215,7 @@ it('an endpoint that asks for a client certificate gets the one in the secret', 
   expect(await post({ ca })).toMatchObject([{ fault: 'busy', code: 'WebhookTlsFailed' }])
 })
 
-it('tells the relay that a webhook is often slow', () => {
+it('the webhook publisher sets isOftenSlow', () => {
   const publisher = openPublisher(connect, { type: 'webhook', url: 'https://partner.test/events' })
 
   expect(publisher.isOftenSlow).toBe(true)
@@ -254,7 +254,7 @@ describe('DNS lookups', () => {
     ['an endpoint', 'https://hanging.test:PORT', false],
     ['a tunneling proxy', 'https://partner.test', true],
     ['a forwarding proxy', 'http://orders.test:8080', true],
-  ])('shares one hanging lookup of %s and repeats it after it fails', async (_, origin, useEnvProxy) => {
+  ])('concurrent requests share a hanging lookup of %s without caching its failure', async (_, origin, useEnvProxy) => {
     const endpoint = await startWebhookEndpoint(await authority.issue(['partner.test', 'hanging.test']))
     const proxy = await startProxy(endpoint.port)
     const proxyUrl = `http://${proxy.address.replace('127.0.0.1', 'hanging.test')}`

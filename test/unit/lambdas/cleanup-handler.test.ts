@@ -50,7 +50,7 @@ describe('the cleanup handler', () => {
     expect(invoke).toHaveBeenCalledExactlyOnceWith('relay', ringEvent, expect.anything())
   })
 
-  it('only logs its totals if it finishes in time', async () => {
+  it('logs its totals without invoking any function if it finishes in time', async () => {
     const { invoke, logs } = setUpCleanup({ deleted: 5, behind: false })
 
     await handler({}, CONTEXT)

@@ -159,7 +159,7 @@ it('deleting the stack runs no migration', async () => {
   expect(getResponses()).toMatchObject([{ Status: 'SUCCESS', PhysicalResourceId: 'outbox-schema-0123456789abcdef' }])
 })
 
-it('the response is retried after dropped connections until the fourth failure fails the invocation', async () => {
+it('the CloudFormation response is attempted up to four times if the connection drops', async () => {
   cloudFormation.cut(2)
   await handler(buildRequest('Create'), context)
   expect(getResponses()).toHaveLength(1)
@@ -187,7 +187,7 @@ it('resource attributes are truncated to fit the 4,096-byte response', async () 
   expect(cloudFormation.received[0]!.bytes).toBeLessThan(4096)
 })
 
-it('both forms of rollback are distinguished from a deployment and a manual invocation', async () => {
+it('restoresSettings is true only for a Delete or an Update that rolls back', async () => {
   await handler(buildRequest('Create'), context)
   const { PhysicalResourceId } = getResponses()[0]!
   const update = buildRequest('Update', { PhysicalResourceId, ResourceProperties: { ...properties, Release: 'two' } })

@@ -93,7 +93,7 @@ it.each([
     sqlState: '42501',
   }),
   new SchemaError('another installation has the outbox'),
-])('other errors are not retried: %s', async (error) => {
+])('a migration does not retry the permanent error %s', async (error) => {
   const run = setUpFailure(error)
 
   await expect(run.attempt()).rejects.toBe(error)
@@ -127,7 +127,7 @@ it.each([
   [120, 720],
   [400, 840],
 ])(
-  'errors that start after %i s of work and recur in a later step fail the deployment after %i s',
+  'Data API startup errors that begin after %i s and recur later fail the deployment at %i s',
   async (workSeconds, endSeconds) => {
     const { clock, retrying } = setUpFailure(createStartingError())
     const retry = retrying()

@@ -41,7 +41,7 @@ describe("a deployment's configuration file in the local stack", () => {
     })
   })
 
-  it('does not list the on-demand profile as ignored, because services use it to invoke the relay', () => {
+  it('has its profile reported as ignored for "drain" but not for "on-demand"', () => {
     expect(readLocalConfig({ profile: 'on-demand', relays: 2 }).ignored).toEqual(['relays'])
     expect(readLocalConfig({ profile: 'drain' }).ignored).toEqual(['profile'])
   })
@@ -95,7 +95,7 @@ describe("a deployment's configuration file in the local stack", () => {
       { destinations: { a: { type: 'sqs' } } },
       'destinations.a needs queueArn (for an existing resource) or create (for a new one). Add one of them',
     ],
-  ])('is rejected with one line that starts with its name if it %s', async (_, content, message) => {
+  ])('is rejected with an error that starts with the file path if it %s', async (_, content, message) => {
     const file = join(directory, 'outbox.json')
     await writeFile(file, typeof content === 'string' ? content : JSON.stringify(content))
     let errorMessage = ''

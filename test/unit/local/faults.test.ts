@@ -36,7 +36,7 @@ describe('fault rules', () => {
     expect(sampleHits(7).filter(Boolean).length).toBeLessThan(48)
   })
 
-  it('draw a random number for each entry, not for the request', () => {
+  it('apply their rate to each batch entry independently', () => {
     const faults = createFaults({ seed: 3, rules: [{ service: 'sqs', rate: 0.5, fault: { kind: 'entry-missing' } }] })
     const sizes = Array.from({ length: 20 }, () => faults.plan(batch('a', 'b', 'c', 'd', 'e', 'f')).decisions.size)
 
@@ -72,7 +72,7 @@ describe('fault rules', () => {
     expect(faults.get().rules[0]!.hits).toBe(1)
   })
 
-  it('fail a request by the first matching rule, without counting a hit for entry rules', () => {
+  it('count no hit once another rule has failed the whole request', () => {
     const faults = createFaults({
       rules: [
         { service: 'sqs', fault: { kind: 'entry-missing' } },
@@ -90,7 +90,7 @@ describe('fault rules', () => {
     expect(faults.get().rules.map(({ hits }) => hits)).toEqual([0, 1, 1, 0])
   })
 
-  it('apply no entry-missing fault to a single send, or to a call that sends nothing', () => {
+  it('of kind entry-missing do not apply to SendMessage or ReceiveMessage', () => {
     const rules = [
       { service: 'sqs', fault: { kind: 'entry-missing' } } as const,
       { service: 'sqs', fault: { kind: 'swallow' } } as const,
@@ -103,7 +103,7 @@ describe('fault rules', () => {
     expect(faults.plan({ ...batch('a'), operation: 'ReceiveMessage', takes: 'none' }).decisions.size).toBe(0)
   })
 
-  it('simulate a resuming database once, from the first call', () => {
+  it('of kind resuming reject calls only for the configured time after the first call', () => {
     let nowMs = 1000
     const faults = createFaults(
       { rules: [{ service: 'rds-data', fault: { kind: 'resuming', seconds: 20 } }] },
@@ -134,7 +134,7 @@ describe('fault rules', () => {
     expect(faults.get().rules[0]!.hits).toBe(0)
   })
 
-  it('are removed by clear', () => {
+  it('are removed by clear()', () => {
     const faults = createFaults({ rules: [{ service: 'sqs', fault: { kind: 'reset' } }] })
 
     faults.clear()

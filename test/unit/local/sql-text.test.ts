@@ -60,7 +60,7 @@ describe('parameters of a statement', () => {
     },
   )
 
-  it('parses SQL of the maximum length', () => {
+  it('are found in 64 kB of SQL with escaped quotes', () => {
     const quoted = `SELECT E'${`\\'`.repeat(16_000)}', '${`''`.repeat(16_000)}', :a`
 
     expect(parseSqlText(quoted).names).toEqual(['a'])
@@ -72,7 +72,7 @@ describe('the syntax checks of a statement', () => {
     ['SELECT $1', '$1'],
     ['SELECT a$1', undefined],
     [`SELECT '$1', "$2", $$ $3 $$ -- $4`, undefined],
-  ])("%s has the driver's placeholder %s", (sql, placeholder) => {
+  ])('the unquoted positional placeholder in %s is %s', (sql, placeholder) => {
     expect(parseSqlText(sql).strayPlaceholder).toBe(placeholder)
   })
 

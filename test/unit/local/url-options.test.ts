@@ -17,7 +17,7 @@ describe.each([
     ['localhost:4600', '"localhost:4600"'],
     [new URL('postgres://app:hunter2@127.0.0.1'), '"postgres://***"'],
     [3306, '"3306"'],
-  ])('reports %s as %s', (value, maskedValue) => {
+  ])('with the value %s is shown as %s in the error', (value, maskedValue) => {
     expect(() => open(value as string)).toThrow(`${option} is ${maskedValue}, but must `)
   })
 })

@@ -255,12 +255,12 @@ It recovers automatically: the backlog will clear in about 10 minutes`,
   ])
 })
 
-describe('a backlog that exceeds the counting limits', () => {
+describe('a backlog that is too large to count exactly', () => {
   const deepBacklog = { ...healthyBacklog, due: 2_000_000, ageSeconds: 10_800 }
   const sample = { ...cause, events: 50_000, behind: 7000 }
   const rejected = { ...sample, errorCode: 'AccessDenied' }
 
-  test('has a lower bound as its time to drain, based on all counted events', () => {
+  test('is reported with a lower bound for its time to drain', () => {
     const state = {
       nowMs,
       destinations: [deepBacklog],
@@ -276,7 +276,7 @@ describe('a backlog that exceeds the counting limits', () => {
     ).toBe('at least 11 hours')
   })
 
-  test('has a full time-to-drain estimate if only its causes were sampled', () => {
+  test('has its time to drain estimated from the total, not a sample, if the total is known', () => {
     const text = findProblems({
       destinations: [{ ...deepBacklog, due: 900_000 }],
       causes: [sample],
@@ -297,7 +297,7 @@ describe('a backlog that exceeds the counting limits', () => {
       { causes: [{ ...rejected, failed: true }], destinations: [{ ...deepBacklog, paused: accessDenied }] },
     ],
     ['a poison event', { causes: [{ ...sample, suspected: true }] }],
-  ])('reports each count as a lower bound for %s', (_, state) => {
+  ])('is reported with "at least" before each count for %s', (_, state) => {
     const text = findProblems({ destinations: [deepBacklog], ...state }).join()
 
     expect(text).toMatch(/at least \d+000 /)
@@ -399,7 +399,7 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
     { loads: buildLoads({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
     /fix the cause of the error/,
   ],
-])('a backlog gets one matching action given %s', (_, state, advice) => {
+])('status suggests the appropriate fix for a backlog with %s', (_, state, advice) => {
   const problems = findProblems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 800), ...state })
 
   expect(problems.map((problem) => /^Action required: .*/m.exec(problem)?.[0])).toEqual([expect.stringMatching(advice)])
@@ -447,15 +447,18 @@ describe('a backlog behind a few ordering keys', () => {
     ['the run made no claims', { claims: 0, claimed: 0, load: null }, unclear],
     ['a slow run ended before the backlog began', { claims: 25, endedAgoMs: 4 * HOUR_MS }, unclear],
     ['a fast run ended before the backlog began', { claims: 579, endedAgoMs: 4 * HOUR_MS }, unclear],
-  ])('gets the matching advice if %s', (_, run, expected) => {
+  ])('gets advice for the likely bottleneck if %s', (_, run, expected) => {
     expect(findProblems(buildState(run))).toEqual([expect.stringMatching(expected)])
   })
 
-  test.each([0, 1200])('is attributed to a database too slow for any delivery, at %i writes per minute', (written) => {
-    const state = { ...buildState({ claims: 4, load: null }), traffic: traffic(written, 0) }
+  test.each([0, 1200])(
+    'is attributed to a slow database if nothing is delivered at %i writes per minute',
+    (written) => {
+      const state = { ...buildState({ claims: 4, load: null }), traffic: traffic(written, 0) }
 
-    expect(findProblems(state)).toEqual([expect.stringMatching(slowDatabase)])
-  })
+      expect(findProblems(state)).toEqual([expect.stringMatching(slowDatabase)])
+    },
+  )
 
   test('is attributed to a long-running transaction that slows down the database', () => {
     const state = { ...buildState({ claims: 25 }), horizonHolders: [session] }
@@ -465,7 +468,7 @@ describe('a backlog behind a few ordering keys', () => {
     ])
   })
 
-  test("remains a hot key if the operator's slow link takes a minute to read the status", () => {
+  test('is still attributed to a hot key a minute after the last relay run', () => {
     const state = { ...buildState({ claims: 579 }), nowMs: nowMs + 60_000 }
 
     expect(findProblems(state)).toEqual([expect.stringMatching(hotKey)])
@@ -476,7 +479,7 @@ describe('a backlog behind a few ordering keys', () => {
   })
 })
 
-test('a few rejections do not hide the bottleneck of the other events', () => {
+test('a concurrency bottleneck is still reported if a few events are also being rejected', () => {
   const state = { causes: [{ ...cause, events: 4000 }, rejected], traffic: traffic(1200, 800) }
 
   expect(findProblems({ ...state, loads: buildLoads({ busyPercent: 95, failingPercent: 1 }) })).toEqual([
@@ -544,7 +547,7 @@ test('a read-only server without a backlog is not reported', () => {
   expect(findProblems({ readOnly: true })).toEqual([])
 })
 
-test('a suggested command names a non-default schema, so that it cannot change another outbox', () => {
+test('a suggested command includes --schema if the schema is not the default', () => {
   const [problem] = findProblems({ destinations: [{ ...healthyBacklog, paused: accessDenied }] }, 'billing')
 
   expect(problem).toContain('outbox retry --destination orders --status pending --reason "..." --schema billing')
@@ -554,7 +557,7 @@ test.each([
   ['https://sqs.eu-central-1.amazonaws.com/111122223333/orders', 'sqs:SendMessage'],
   ['arn:aws:sns:eu-central-1:111122223333:orders', 'sns:Publish'],
   ['arn:aws:events:eu-central-1:111122223333:event-bus/orders', 'events:PutEvents'],
-])('denied access to %s names the permission %s', (target, permission) => {
+])('the advice for AccessDenied at %s names the permission %s', (target, permission) => {
   const advice = `grant ${permission} to the relay's role`
 
   expect(findProblems({ destinations: [{ ...healthyBacklog, target, paused: accessDenied }] }).join()).toContain(advice)
@@ -604,7 +607,7 @@ test('a relay that has reached its restart limit is reported as a problem', () =
   ])
 })
 
-describe('a backlog that is older than its alarm allows', () => {
+describe('a backlog that is older than the alarm threshold', () => {
   const unavailable = { seconds: 30, errorCode: 'ServiceUnavailable', error: 'try later' }
   const waiting = { ...cause, events: 40, oldestMs: nowMs - 300_000 }
 
@@ -630,7 +633,7 @@ describe('a backlog that is older than its alarm allows', () => {
     ])
   })
 
-  test('is a problem before it is a minute old, if the alarm is that strict', () => {
+  test('is reported after 20 s if the threshold is 15 s', () => {
     const causes = [{ ...cause, oldestMs: nowMs - 20_000 }]
 
     expect(findProblems({ causes })).toEqual([])
@@ -703,18 +706,15 @@ test.each([
   ['arn:aws:sns:eu-central-1:111122223333:orders', 'NotFound', 'pause'],
   ['amqps://broker#orders', 'RabbitMQExchangeNotFound', 'pause'],
   ['https://sqs.eu-central-1.amazonaws.com/111122223333/orders', 'QueueDoesNotExist', 'retry'],
-])(
-  'the missing destination %s with %s gets the %s command, with or without a backoff',
-  (target, errorCode, command) => {
-    for (const paused of [null, { seconds: 1, errorCode, error: 'no' }]) {
-      const problems = findProblems({
-        destinations: [{ ...healthyBacklog, target, paused }],
-        causes: [{ ...cause, errorCode }],
-      })
-      expect(problems).toEqual([expect.stringMatching(`replay the events[^]*\noutbox ${command} `)])
-    }
-  },
-)
+])('the advice for the missing destination %s (%s) suggests outbox %s', (target, errorCode, command) => {
+  for (const paused of [null, { seconds: 1, errorCode, error: 'no' }]) {
+    const problems = findProblems({
+      destinations: [{ ...healthyBacklog, target, paused }],
+      causes: [{ ...cause, errorCode }],
+    })
+    expect(problems).toEqual([expect.stringMatching(`replay the events[^]*\noutbox ${command} `)])
+  }
+})
 
 test('a retry is still suggested for a failed event whose error was erased', () => {
   const failed: Cause = { ...cause, failed: true, errorCode: 'InternalError', error: '[erased]' }
@@ -742,7 +742,7 @@ test.each([
   expect(diagnoseWithLimit(1000)).toMatch(/run more relays/)
 })
 
-test("a growing rate-limited backlog is not reported until it exceeds the destination's alarm age", () => {
+test('a backlog caused by maxPerSecond is reported only above its alarm threshold', () => {
   const state = { causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 540), loads: buildLoads({}) }
   const findWithLimits = (maxPerSecond: number, seconds: number): readonly string[] =>
     findProblems({

@@ -90,12 +90,15 @@ describe('a diagnostic', () => {
     expect(findRisk(problem)).toBeNull()
   })
 
-  test.each(['InvalidHeader', 'HeadersTooLarge'])('reports %s as "other" and offers a retry first', (errorCode) => {
-    const { diagnostic } = rejection({ ...badHeader, errorCode })
+  test.each(['InvalidHeader', 'HeadersTooLarge'])(
+    'for %s has the error kind "other" and suggests a retry first',
+    (errorCode) => {
+      const { diagnostic } = rejection({ ...badHeader, errorCode })
 
-    expect(diagnostic).toMatchObject({ error: { kind: 'other' }, unsendable: true })
-    expect(diagnostic.actions.map(({ action }) => action)).toEqual(['redrive', 'discard', 'reroute'])
-  })
+      expect(diagnostic).toMatchObject({ error: { kind: 'other' }, unsendable: true })
+      expect(diagnostic.actions.map(({ action }) => action)).toEqual(['redrive', 'discard', 'reroute'])
+    },
+  )
 
   test.each([
     [1, ['send', 'discard']],
@@ -111,7 +114,7 @@ test.each<HealthResult>([
   { name: 'trigger', ok: false, fix: 'enable it' },
   { name: 'lost', ok: false, events: 1, repaired: 0 },
   { name: 'orphans', ok: false, events: 1 },
-])('doctor prints the risk before the command of the $name check', (result) => {
+])('doctor prints a risk warning before the suggested command if the $name check fails', (result) => {
   const [check] = describeHealth({ results: [result], stoppedAt: 'vacuum', error: new Error('stopped') }, 'outbox')
 
   expect(check?.lines?.at(-2)).toMatch(/^Risk: .* after any newer events/)

@@ -4,7 +4,7 @@ import { publishBisecting } from '../../../src/core/relay/bisect.js'
 import type { PublishResult } from '../../../src/core/model/outcome.js'
 import type { Message } from '../../../src/core/ports/index.js'
 
-describe('bisecting', () => {
+describe('bisecting a rejected batch', () => {
   it('fails exactly the invalid messages and delivers the rest once, in a bounded number of requests', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.boolean(), { maxLength: 12 }), async (poison) => {
@@ -32,7 +32,7 @@ describe('bisecting', () => {
     )
   })
 
-  it('returns one result for each message in its position, wherever the destination fails', async () => {
+  it('returns one result per message in input order, regardless of which request fails', async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 10 }), fc.infiniteStream(fc.nat(3)), async (count, replies) => {
         const messages = Array.from({ length: count }, (_, index): Message<number> => ({

@@ -128,14 +128,14 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
     expect(verdict.figures).toMatchObject(expectedStats)
   })
 
-  it('allows either result if the relay may have recorded either of two responses', () => {
+  it('allows a counted or uncounted attempt if either of two responses may have been recorded', () => {
     const responses = [...good.responses, response('a', { atMs: 950, besideAccepted: false })]
 
     expect(judgeRun({ responses }).figures.wronglyCharged).toBe(0)
     expect(judgeRun({ responses, settled: overrideSettlementA({}) }).figures.wronglyCharged).toBe(0)
   })
 
-  it('allows either result if the relay may not have known that other events were accepted', () => {
+  it('allows a counted or uncounted attempt if a concurrent request was accepted', () => {
     const responses = [response('a', { besideAccepted: false }), accepted('c', { atMs: 950 }), responseD]
 
     for (const charged of [0, 1]) {

@@ -14,7 +14,7 @@ const emptyDatabase: ChaosDatabase = {
     Promise.resolve([Object.fromEntries([...sql.matchAll(/AS "(\w+)"/g)].map(([, name]) => [name!, 0])) as Row]),
 }
 
-describe('the evidence of a chaos run', () => {
+describe('the data collected after a chaos run', () => {
   it('has each gauge that the monitor emits', async () => {
     const emitted: string[] = []
 
@@ -41,7 +41,7 @@ describe('the evidence of a chaos run', () => {
   })
 })
 
-describe('a failed action of the chaos rig’s operator', () => {
+describe('a failed operator action in a chaos run', () => {
   const call = { action: 'redrive', maxRows: 1, filter: {} } as const
   const serverVersion = () => Promise.resolve('PostgreSQL')
   const operateWithError = (error: Error) => operate({ serverVersion, execute: () => Promise.reject(error) }, call)

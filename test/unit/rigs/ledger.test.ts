@@ -11,7 +11,7 @@ it.each([
   ['a late duplicate', [0, 1, 2, 3, 0], { lost: 0, outOfOrder: 0, duplicates: 1 }],
   ['an out-of-order event that is redelivered in order', [2, 0, 1, 2, 3], { lost: 0, outOfOrder: 1, duplicates: 1 }],
   ['one lost and one duplicated event', [0, 1, 1, 2], { lost: 1, outOfOrder: 0, duplicates: 1 }],
-])('the ledger accounts for %s, from recorded arrivals and from the SQS sink', async (_, numbers, expected) => {
+])('the delivery checker counts losses, duplicates and order violations given %s', async (_, numbers, expected) => {
   const arrivals = new Arrivals()
   for (const number of numbers) {
     arrivals.record(String(number), 'queue', 0)
@@ -39,7 +39,7 @@ it.each([
   ['allows a 3 s wait if an exemption began within the limit', {}, [{ fromMs: 500, toMs: 2500 }], 0],
   ['reports a 3 s wait if its exemption began after the limit', {}, [{ fromMs: 1500, toMs: 2500 }], 1],
   ['allows a 3 s wait if the machine stalled', { uncounted: [{ fromMs: 0, toMs: 2500 }] }, [], 0],
-])('with a 1 s limit, the delivery ledger %s', (_, options, excuses, waitedTooLong) => {
+])('with a 1 s latency limit, the delivery checker %s', (_, options, excuses, waitedTooLong) => {
   const arrival = { rank: 0, firstMs: 3000, lastMs: 3000, count: 1 }
   const entry = {
     id: '1',
@@ -65,7 +65,7 @@ it('coveredMs counts overlapping intervals once and ignores time outside the ran
   expect(coveredMs({ fromMs: 10, toMs: 100 }, parts)).toBe(70)
 })
 
-it('a fan-out run that killed no relay does not pass', () => {
+it('the fan-out crash test reports a violation if no relay was killed', () => {
   const run = { destinations: {}, crashes: [] }
 
   expect(findFanOutViolations({ ...run, relaysKilled: 1 })).toEqual([])

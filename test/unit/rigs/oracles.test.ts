@@ -53,7 +53,7 @@ describe('the checks after a chaos run', () => {
     })
   })
 
-  it('report a run that checked no unrelated writes', () => {
+  it('report a run that never tested a write during an unrelated transaction', () => {
     expect(judge({ ...good, unrelatedWrites: [] }).violations).toEqual(['no unrelated write was checked'])
   })
 
@@ -301,7 +301,7 @@ describe('the checks after a chaos run', () => {
     expect(judgeRun({ committed: other, delivered, messages, applied, recorded }).violations).toEqual([])
   })
 
-  it('accept that an operator removed an event', () => {
+  it('do not report an event as lost if an operator removed it', () => {
     const committedToo = [...good.committed, committed('e', 5, { key: null })]
 
     expect(judgeRun({ committed: committedToo, abandoned: new Set(['e at queue']) }).violations).toEqual([])

@@ -8,7 +8,7 @@ import { buildChaosSchedule } from '../../rigs/chaos/schedule.js'
 const options = { seed: 7, seconds: 60, relays: 4, writers: 8, scenario: 'mixed', runtime: 'lambda' } as const
 
 describe('a seed of the chaos rig', () => {
-  it('determines the schedule and the writers', () => {
+  it("determines the fault schedule and the writers' operations", () => {
     expect(buildChaosSchedule(options)).toEqual(buildChaosSchedule(options))
     expect(planOperations(options, 0)).toEqual(planOperations(options, 0))
     expect(buildChaosSchedule({ ...options, seed: 8 })).not.toEqual(buildChaosSchedule(options))
@@ -16,7 +16,7 @@ describe('a seed of the chaos rig', () => {
     expect(planOperations(options, 1)).not.toEqual(planOperations(options, 0))
   })
 
-  it('gives each scenario a subset of the mixed schedule', () => {
+  it('gives each scenario a subset of the "mixed" scenario\'s faults', () => {
     const mixed = buildChaosSchedule(options)
 
     for (const scenario of scenarioNames) {
@@ -34,7 +34,7 @@ describe('a seed of the chaos rig', () => {
 describe('a schedule of the chaos rig', () => {
   const buildLongSchedule = () => buildChaosSchedule({ ...options, seconds: 600, relays: 16 })
 
-  it('includes every request fault except swallow for all four services', () => {
+  it('includes every request fault except "swallow" for SQS, SNS, EventBridge and the Data API', () => {
     const { phases } = buildLongSchedule()
     const kinds = (service: string) =>
       new Set(
@@ -57,7 +57,7 @@ describe('a schedule of the chaos rig', () => {
     )
   })
 
-  it('includes every operator action', () => {
+  it('includes the send, redrive, release, reroute, discard, acknowledge and replay actions', () => {
     const { operators } = buildLongSchedule()
 
     expect(new Set(operators.map(({ action }) => action))).toEqual(
@@ -94,7 +94,7 @@ describe('a schedule of the chaos rig', () => {
     expect(new Set(kinds)).toEqual(new Set(['crash-database', 'cut-sockets', 'hang-sockets', 'drop-reply']))
   })
 
-  it('injects only entry errors whose classification the oracles know', () => {
+  it('injects only entry error codes that are listed in faultClassByCode', () => {
     const codes = buildChaosSchedule({ ...options, seconds: 600 }).phases.flatMap(({ rules }) =>
       rules.flatMap(({ fault }) => (fault.kind === 'entry-error' ? [fault.code] : [])),
     )

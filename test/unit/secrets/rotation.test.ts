@@ -32,7 +32,7 @@ function createSecretsManager() {
 }
 
 it.each(strategies.flatMap((strategy) => steps.map((step) => [strategy, step] as const)))(
-  'a %s rotation ends with a working password even if a migration runs before %s',
+  'the %s rotation ends with a working password even if a migration runs before %s',
   async (strategy, interruptedStep) => {
     const passwords = new Map<string, string>()
     const rotation: Rotation = {

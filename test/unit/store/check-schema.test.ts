@@ -75,7 +75,7 @@ describe('the schema check of an incompatible outbox', () => {
     )
   })
 
-  test.each(['28P01', undefined])('rethrows any other failure (%s)', async (sqlState) => {
+  test.each(['28P01', undefined])('rethrows an unrelated SQL error (SQLSTATE %s)', async (sqlState) => {
     await expect(readSchemaCheck(createFailingStore(sqlState), expectation)).rejects.toThrow(SqlError)
   })
 })

@@ -6,7 +6,7 @@ const HEALTH_COLUMN = /\b(paused_until|retries_paused_until|recovered_at)\b|\.(u
 /** Released SQL is frozen. The format 1 view has a comment explaining why it can't call a routine. */
 const EXEMPT = /\/(health|migrations|retired)\/|takeover\/status-view\.sql$/
 
-test.each(['postgres', 'mysql'])("on %s, only the routines of health/ interpret a destination's health", (engine) => {
+test.each(['postgres', 'mysql'])("on %s, only routines in health/ read a destination's health columns", (engine) => {
   const routines = readdirSync(`src/store/${engine}/functions/health`).map((file) => basename(file, '.sql'))
   // MySQL has no row types, so callers pass the individual columns to these routines.
   const passesColumns = new RegExp(`\\b(${routines.join('|')})('\\)})?\\(`)

@@ -4,7 +4,7 @@ import { inboxStores } from '../../../src/store/inbox-stores.js'
 
 const record = { schema: 'outbox', consumer: 'stock', eventId: 'e1', replayId: '', callId: 'c1', queueArn: undefined }
 
-describe.each(['postgres', 'mysql'] as const)("the inbox's results on %s", (engine) => {
+describe.each(['postgres', 'mysql'] as const)("the inbox's query results on %s", (engine) => {
   const store = inboxStores[engine]
   const respondWith = (rows: unknown[]) => () => Promise.resolve(rows as SqlRow[])
   const insert = (rows: unknown[]) => store.insert(respondWith(rows), record, { canMarkCall: true })

@@ -26,11 +26,11 @@ describe('the installed name of a MySQL routine', () => {
     })
   })
 
-  test('changes with the white space in a string', () => {
+  test('changes if whitespace inside a string literal changes', () => {
     expect(resolveNames(wait.replace("'1'", "' 1'"))['wait']).not.toBe('wait')
   })
 
-  test('cannot change for a routine that services call', () => {
+  test('cannot change for write_events, which services call', () => {
     const first = parseRoutines(['CREATE PROCEDURE outbox.write_events() DO 0'])
     expect(chooseNames(first, [])).toEqual({ write_events: 'write_events' })
 
@@ -38,7 +38,7 @@ describe('the installed name of a MySQL routine', () => {
     expect(() => chooseNames(changed, first)).toThrow('only its comments and white space may change')
   })
 
-  test('replaces the name in the text of a prepared call', () => {
+  test('is substituted in a prepared CALL statement', () => {
     expect(withInstalledNames("SELECT 'CALL take(?)'", releasedNames)).toBe("SELECT 'CALL take_v2(?)'")
   })
 
@@ -64,7 +64,7 @@ describe('a public MySQL routine', () => {
     requirePublicRoutines([`mysql ${names['send_row']}`], listPublicRoutines({ files }))
   }
 
-  test('is reported as lost if a routine that it calls changes', () => {
+  test('fails the compatibility check if a routine that it calls changes', () => {
     expect(() => check(send, helper.replace('1', '2'))).toThrow(`would be lost: mysql ${names['send_row']}.`)
   })
 
@@ -81,7 +81,7 @@ test("a routine's parameters and result use utf8mb4 unless they specify a charac
   ).toBe(`f(a CHAR(36) ${unicode}, b TEXT CHARACTER SET latin1) RETURNS LONGTEXT ${unicode} BEGIN DECLARE c TEXT; END`)
 })
 
-test('a printed upgrade includes a file that an intermediate release changed, even if it was reverted', () => {
+test('an upgrade script includes a file that one release changed and the next reverted', () => {
   const releases = ['aaaaaaaa', 'bbbbbbbb', 'aaaaaaaa'].map((checksum, index) => ({
     version: `0.${index}.0`,
     schemaVersion: index + 1,

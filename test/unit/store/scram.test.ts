@@ -33,7 +33,7 @@ describe('a new password', () => {
     expect(passwords.every(isPlainPassword)).toBe(true)
   })
 
-  it('is limited to printable ASCII, which needs no SASLprep before hashing', () => {
+  it('passes isPlainPassword only if it is non-empty printable ASCII', () => {
     expect(isPlainPassword('a b~!"\\')).toBe(true)
     for (const password of ['', 'café', 'a\nb', '\u00a0']) {
       expect(isPlainPassword(password)).toBe(false)
@@ -42,7 +42,7 @@ describe('a new password', () => {
 })
 
 describe("a function's database user", () => {
-  it('alternates with a second user', () => {
+  it('alternates between names with and without the _2 suffix', () => {
     expect(alternateName('orders_relay')).toBe('orders_relay_2')
     expect(alternateName('orders_relay_2')).toBe('orders_relay')
   })

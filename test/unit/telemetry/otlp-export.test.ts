@@ -177,13 +177,13 @@ it('exports to a collector that uses a private CA and requires a client certific
   expect(spans()).toHaveLength(1)
 })
 
-it('logs resource attributes that the SDK drops', async () => {
+it('logs setting-ignored if OTEL_RESOURCE_ATTRIBUTES is malformed', async () => {
   const { logs } = await setUpExport({ OTEL_RESOURCE_ATTRIBUTES: 'team=a,broken' })
 
   expect(logs.logged('setting-ignored')).toMatchObject([{ setting: 'OTEL_RESOURCE_ATTRIBUTES' }])
 })
 
-it("uses the application's SDK starting with the first pass after it is registered", async () => {
+it("switches to the application's OpenTelemetry SDK on the first run after it is registered", async () => {
   const { tracing, collector } = await setUpExport()
   const { spans } = registerSdk()
   const event = outboundEvent({ headers: JSON.stringify({ traceparent: TRACEPARENT }) })

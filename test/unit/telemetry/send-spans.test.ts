@@ -89,7 +89,7 @@ it('only attempted events get error spans, which contain the error code but not 
   expect(spans.map(serializeSpan).join()).not.toContain('zoe')
 })
 
-it('only an event with a valid, sampled context has a span', async () => {
+it('only an event with a valid, sampled traceparent header gets a span', async () => {
   const { spans } = registerSdk()
   const { claim, settle } = await setUpTracing()
   const ids = `${TRACE_ID}-${SPAN_ID}`
@@ -142,7 +142,7 @@ it.each([
   expect(`${String(spans[0]?.attributes['messaging.system'])} ${spans[0]?.name}`).toBe(expected)
 })
 
-it("an error in the application's span processor is logged once and does not prevent settlement", async () => {
+it("an error in the application's span processor is logged once without affecting delivery", async () => {
   registerSdk({ onEnd: () => JSON.parse('zoe') as undefined })
   const { claim, settle, logs } = await setUpTracing()
 

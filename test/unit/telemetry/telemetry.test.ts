@@ -26,7 +26,7 @@ describe('metrics', () => {
     vi.useRealTimers()
   })
 
-  it('write one line per second per destination, regardless of the number of events', () => {
+  it('for a destination are batched into one log line per second', () => {
     for (let ms = 0; ms < 5000; ms += 100) {
       recordDelivery(ms)
       telemetry.metric('Retried', 2, { destination: 'orders' })
@@ -38,14 +38,14 @@ describe('metrics', () => {
     expect(sumMetrics().get('Retried')).toBe(100)
   })
 
-  it('write nothing while the relay is idle', () => {
+  it('are not written if none were recorded', () => {
     vi.advanceTimersByTime(60_000)
     telemetry.flush()
 
     expect(lines).toEqual([])
   })
 
-  it('are flushed once when an invocation ends', () => {
+  it('are not written again after a flush', () => {
     recordDelivery(7)
     telemetry.flush()
     expect(lines).toHaveLength(1)

@@ -155,7 +155,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
   })
 
   test.each(['9c13445', '095ff58'] as const)(
-    'a printed upgrade from %s leaves nothing for the migrator',
+    'the upgrade script from release %s leaves nothing for the migrator to apply',
     async (commit) => {
       const schema = newSchema()
       const release = await loadRelease(commit)
@@ -169,7 +169,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     },
   )
 
-  test('a printed upgrade that changes no table or trigger does not wait for an open writer', async () => {
+  test('an upgrade script that changes no table or trigger does not wait for open writes', async () => {
     const schema = await install()
     const transaction = await dataApi.begin()
 
@@ -189,7 +189,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
   test.each([
     ['the migrator', (schema: string) => converge(schema, dataApi)],
     ['a printed script', (schema: string) => runScript(schemaSql({ schema, engine, from: 27 }))],
-  ])('upgrading 0.10.0 with %s and rolling back both finish while a writer is open', async (_, upgrade) => {
+  ])('an open write transaction blocks neither upgrading 0.10.0 with %s nor rolling back', async (_, upgrade) => {
     const release = await loadRelease('44071411')
     const schema = newSchema()
     await release.migrate(database, context(schema))
@@ -386,7 +386,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
   })
 
   describe('roles', () => {
-    test("only an outbox's dedicated role can write after shared roles are disabled, across migrations", async () => {
+    test("only an outbox's dedicated writer role can write once shared roles are disabled", async () => {
       const [orders, billing] = [await install(), await install()]
       const schemaWriter = await memberOf((await readRoleNames(context(orders))).writer)
       const sharedWriter = await memberOf('outbox_writer')
@@ -409,7 +409,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
       expect(await doctor(orders)).toMatchObject({ ok: true })
     })
 
-    test('operator actions are allowed for the master user and operators, not monitors', async () => {
+    test('mayOperate is true for the master user and operators but false for monitors', async () => {
       const schema = await install()
       const logins = [
         dataApi,
