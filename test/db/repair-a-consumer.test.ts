@@ -79,7 +79,7 @@ test("the runbook's inbox row without a consumer name makes an unnamed consumer 
   expect(await handle(undefined, id)).toMatchObject({ handled: false })
 })
 
-test('a replay without a destination reports the shared bus that it targets', async () => {
+test('a replay without a destination filter reports that it resends events to a shared bus', async () => {
   await rig.query(`UPDATE outbox.destinations SET target = 'shop' WHERE name = 'bus'`)
   const ids = await rig.write('InvoiceSent')
   await rig.settle('bus', await rig.claim('bus'), delivered)

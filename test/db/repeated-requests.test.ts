@@ -27,7 +27,7 @@ it.each([
   ['outbox write', { match: rig.engine === 'mysql' ? 'write_events' : 'INSERT INTO' }],
   ['commit', { operation: 'CommitTransaction' }],
 ] as const)(
-  "the guide's request credits an account once when sent five times, even if the response to the %s is lost",
+  'the idempotency key example credits an account once in five concurrent runs if the response to the %s is lost',
   async (_, call) => {
     await rig.reset(['bus'], [{ eventType: '*', to: 'bus' }])
     await execute('DELETE FROM accounts')

@@ -214,7 +214,7 @@ test.each(Object.entries(changes))(
   },
 )
 
-test("a copied database doesn't send its old events after following the deployment error's advice", async () => {
+test('a copied database sends no old events after running the discard command from the deployment error', async () => {
   const team = await account.newTeam()
   const production = team.newStack()
   await createDeployStep({})(team, production)
@@ -271,7 +271,7 @@ test('a login error identifies the user and suggests a command that fixes it', a
   await backlog.expectDelivered()
 })
 
-test("a user shared by two outboxes causes a warning until it's rotated", async () => {
+test('migrations warn about a database user shared by two outboxes until its secret is rotated', async () => {
   const team = await account.newTeam()
   const stack = team.newStack()
   await createDeployStep({})(team, stack)
@@ -428,7 +428,7 @@ test('a DataApiUser can write but not read events once its role has outbox_write
   await expect(team.query('SELECT payload FROM outbox.events', service)).rejects.toThrow('denied')
 })
 
-test('a DataApiUser can be repaired after a restore and rolled back or destroyed during an outage', async () => {
+test("a DataApiUser's stack tolerates both a dropped database user and an unreachable cluster", async () => {
   const team = await newServiceTeam(account)
   const stack = team.newStack()
   await team.deploy(stack)
@@ -464,7 +464,7 @@ test("a DataApiUser explains why it fails if its role is the master user or can'
   expect(await team.logins()).toEqual([])
 })
 
-test('a replacement user can immediately use the objects that the previous user created', async () => {
+test('a replacement DataApiUser can immediately use the database objects that the previous user created', async () => {
   const team = await newServiceTeam(account)
   const { role, database } = team.app
   const [first, second] = [team.newStack(), team.newStack()]
@@ -516,7 +516,7 @@ test('a replacement user can immediately use the objects that the previous user 
 })
 
 test.runIf(isPostgres)(
-  "a user is replaced and locked even if its objects can't be transferred to its role",
+  "a DataApiUser can be replaced and its login disabled even if its objects can't be transferred to its role",
   async () => {
     const team = await newServiceTeam(account)
     const stack = team.newStack()
@@ -536,7 +536,7 @@ test.runIf(isPostgres)(
   },
 )
 
-test('users can be set up concurrently in multiple databases on a cluster', async () => {
+test('installServiceUser can run concurrently in multiple databases on a cluster', async () => {
   const team = await newServiceTeam(account)
   const databases = [team.app.database, `${team.name}_second`, `${team.name}_third`]
   for (const name of databases.slice(1)) {

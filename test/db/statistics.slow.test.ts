@@ -145,7 +145,7 @@ async function addHistory(): Promise<void> {
   await addReceipts('id', 'outbox.events')
 }
 
-test('no frequent call reads the history of a key, with empty, skewed or stale statistics', async () => {
+test("write, claim, settle and cleanup do not scan a key's old events with empty, skewed or stale statistics", async () => {
   await rig.empty()
   const baseline = await measureLifecycle()
   await addHistory()

@@ -8,7 +8,7 @@ import { startShopAccount } from '../support/deployment/shop-account.js'
 const account = await startShopAccount()
 const isPostgres = account.engine === 'postgres'
 
-test('a migration that runs before the outbox exists grants outbox_writer as the manual says', async () => {
+test('a service can write events if the documented SQL granted it outbox_writer before the outbox was installed', async () => {
   const team = await newServiceTeam(account)
   const { role, database } = team.app
   await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')

@@ -37,7 +37,7 @@ describe('a reroute', () => {
     expect(ids(await drain(rig, 'c'))).toEqual(written)
   })
 
-  test('waits for a key that is in flight at any of its sources but not at other destinations', async () => {
+  test('skips an ordering key only if the key has an event in flight at a source destination', async () => {
     await write('A', 'k')
     await write('B', 'k')
     await claim('a')
@@ -49,7 +49,7 @@ describe('a reroute', () => {
 })
 
 describe('a replay', () => {
-  test('restores the order of a key whose first event was discarded last', async () => {
+  test("restores commit order if a key's first event was discarded after its later events", async () => {
     const written = await write('A', 'k', 4)
     const inFlight = await claim('a', { maxRows: 1 })
     expect(await act('discard', {})).toBe(3)
@@ -63,7 +63,7 @@ describe('a replay', () => {
     expect(ids(await drain(rig))).toEqual(written)
   })
 
-  test('queues each unrouted event once with its replay ID', async () => {
+  test('queues each discarded unrouted event once with the replay ID after a matching route is added', async () => {
     const written = await write('Late', 'k', 4)
     await act('discard', { destination: '' })
     await rig.configure(destinations, [...routes, { eventType: 'Late', to: ['a', 'b'] }])
@@ -93,7 +93,7 @@ describe('a replay', () => {
 test.each([
   ['redrive', failed],
   ['send', retryAfter(60_000)],
-])('a batched %s reaches every event even if each event is rejected again', async (action, outcome) => {
+])('repeated batches of %s retry every event once even if each event is rejected again', async (action, outcome) => {
   const written = await write('A', null, 6)
   await settle('a', await claim('a'), outcome)
 

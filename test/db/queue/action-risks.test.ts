@@ -99,12 +99,15 @@ test.each<[Setup, boolean]>([
   ['a released event among blocking failures', true],
   ['a blocking failure', false],
   ['a failed event without a key', false],
-])('status decides whether retrying %s needs an ordering warning (warns: %s)', async (setup, shouldWarn) => {
-  await setups[setup]()
-  await query(`UPDATE outbox.queue SET last_error_code = 'AccessDenied'`)
+])(
+  'status warns that retrying %s breaks ordering only if later events could overtake it (warns: %s)',
+  async (setup, shouldWarn) => {
+    await setups[setup]()
+    await query(`UPDATE outbox.queue SET last_error_code = 'AccessDenied'`)
 
-  const checks = checkDeliveries(await readDeliveryState(executor, 'outbox'), 'outbox')
+    const checks = checkDeliveries(await readDeliveryState(executor, 'outbox'), 'outbox')
 
-  const check = checks.find(({ remedy }) => remedy === 'redrive')
-  expect(check?.help?.includes('skipped or released')).toBe(shouldWarn)
-})
+    const check = checks.find(({ remedy }) => remedy === 'redrive')
+    expect(check?.help?.includes('skipped or released')).toBe(shouldWarn)
+  },
+)

@@ -48,7 +48,7 @@ const countQueuedEvents = async (destination: string) =>
   (await query('SELECT 1 FROM outbox.queue WHERE destination = $1', [destination])).length
 const invalid = { ...failed, errorCode: 'InvalidMessageContents', error: 'invalid' }
 
-test('the suggested discard removes over 1,000 invalid events but not their copies or pending events', async () => {
+test("the discard command that status suggests removes only one destination's failed events, even over 1,000", async () => {
   await write('A', null, 1001)
   await query(`UPDATE outbox.queue SET failed_at = ${dialect.now}, next_at = NULL, last_error_code = 'Invalid', last_error = 'invalid'
     WHERE destination = 'queue'`)
@@ -60,7 +60,7 @@ test('the suggested discard removes over 1,000 invalid events but not their copi
   expect(await countQueuedEvents('bus')).toBe(1002)
 })
 
-test('the suggested discard skips an event that another operator has since retried', async () => {
+test('the discard command that status suggests skips an event that another operator has since retried', async () => {
   await write('A')
   await settle('queue', await claim('queue'), invalid)
   const discard = await getSuggestedCommand('discard')
@@ -72,7 +72,7 @@ test('the suggested discard skips an event that another operator has since retri
   expect(await countQueuedEvents('bus')).toBe(1)
 })
 
-test("the suggested reroute moves a misspelled destination's entire backlog, including scheduled events", async () => {
+test('the reroute command that status suggests moves all due and scheduled events of a misspelled destination', async () => {
   await write('A', null, 1001, { destination: 'quue' })
   await write('A', null, 1, { destination: 'quue', inMs: 60_000 })
 
@@ -114,7 +114,7 @@ test('pausing a paused destination reports who paused it and why', async () => {
   expect(await callConsole('pause', { ...pause, reason: 'wrong prices', request: randomUUID() })).toMatchObject(second)
 })
 
-test('a discard advises a pause only if relays can send its events between batches', async () => {
+test('discard recommends pausing the destination only if relays could send matching events between batches', async () => {
   await write('A', 'k', 1, { destination: 'queue' })
   await settle('queue', await claim('queue'), invalid)
   await write('A', 'k', 3, { destination: 'queue' })
@@ -136,7 +136,7 @@ test('a discard advises a pause only if relays can send its events between batch
   expect((await discard('--key k --dry-run')).err).not.toContain('pause')
 })
 
-test('doctor and status warn that a repair sends discarded events whose receipts were deleted', async () => {
+test('doctor and status warn that doctor --repair also sends discarded events whose receipts were deleted', async () => {
   await write('A')
   await rig.act('discard', {})
   await query('DELETE FROM outbox.receipts')
@@ -155,7 +155,7 @@ test.for([
   { lock: 'row', holds: lockRow, waits: lockRow, commands: [] },
   { lock: 'table', holds: 'SELECT COUNT(*) FROM outbox.receipts', waits: rebuild, commands: ['status', 'doctor'] },
 ])(
-  'the runbook section that a timeout refers to finds the session holding a $lock lock',
+  "the runbook's query for blocking sessions finds the session holding a $lock lock",
   async ({ holds, waits, commands }) => {
     const heading = 'A database lock blocks the outbox'
     const [postgres = '', mysql = ''] = blocksBelow('docs/reference/runbook.md', `### ${heading}`, 'sql')
@@ -178,7 +178,7 @@ test.for([
   },
 )
 
-test("the suggested retry sends a failed request's events ahead of the backlog in key order", async () => {
+test('the retry command that status suggests sends events awaiting a retry in order, ahead of the backlog', async () => {
   const keyedIds = await write('A', 'k', 3, { destination: 'queue' })
   const [other] = await write('A', null, 1, { destination: 'queue' })
   const request = await claim('queue')

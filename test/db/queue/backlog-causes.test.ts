@@ -12,8 +12,8 @@ beforeEach(() => rig.clear(['a', 'b'], [{ eventType: '*', to: 'a' }]))
 
 const readBacklogCauses = () => readCauses(rig.executor, 'outbox')
 
-describe('the causes of a backlog', () => {
-  test('count each due event once, under its own problem or that of the event blocking it', async () => {
+describe('the report of backlog causes', () => {
+  test('counts each due event once, grouping blocked events with the event that blocks them', async () => {
     const blocker = (await write('E', 'blocked', 4))[0]
     const [head, ...followers] = await claim('a')
     await settle('a', [head!], failed)
@@ -41,7 +41,7 @@ describe('the causes of a backlog', () => {
     ).toBe(true)
   })
 
-  test('exclude an acknowledged event but include the events it blocks', async () => {
+  test('excludes an acknowledged event but includes the events it blocks', async () => {
     const ids = await write('E', 'k', 2)
     const [head, ...followers] = await claim('a')
     await settle('a', [head!], failed)
@@ -58,7 +58,7 @@ describe('the causes of a backlog', () => {
     expect(await readBacklogCauses()).toEqual([])
   })
 
-  test('report the range of types and keys of rejected events, including released events', async () => {
+  test('includes the range of event types and ordering keys for each cause', async () => {
     await write('Paid', 'tenant-7/a')
     await write('Shipped', 'tenant-7/b')
     await settle('a', await claim('a'), failed)
@@ -72,7 +72,7 @@ describe('the causes of a backlog', () => {
     ])
   })
 
-  test('use an oversized event that a higher limit would allow as the example', async () => {
+  test('prefers an event that a higher MaximumMessageSize would allow as the PayloadTooLarge example', async () => {
     const [, fixable] = await write('E', null, 3)
     await settle('a', await claim('a'), {
       ...failed,
@@ -86,7 +86,7 @@ describe('the causes of a backlog', () => {
     expect(await readBacklogCauses()).toMatchObject([{ events: 3, id: fixable }])
   })
 
-  test('list an event that crashed three relays separately', async () => {
+  test('lists an event that crashed three relays as a separate cause', async () => {
     const ids = await write('E', null, 3)
     await query(`UPDATE outbox.queue SET crashes = 3 WHERE event_id = '${ids[1]}'`)
 
@@ -97,7 +97,7 @@ describe('the causes of a backlog', () => {
   })
 })
 
-test("a destination's load comes from the last run that sent to it, unless that relay has stopped", async () => {
+test("readLoads returns each destination's latest complete load measurement unless the measurement is stale", async () => {
   const slots = {
     requestMs: 30,
     requestsInFlight: 8,
@@ -127,7 +127,7 @@ test("a destination's load comes from the last run that sent to it, unless that 
   expect(loads).toMatchObject([{ destination: 'a', load: { ...slots, busyPercent: 95 } }])
 })
 
-describe('the trait that distinguishes rejected events from accepted events', () => {
+describe('the attribute that readContrasts reports as unique to rejected events', () => {
   // Each row has a type, a version, an aggregate type, an aggregate id and an ordering key.
   const insert = (...rows: string[]) =>
     query(`INSERT INTO outbox.events (event_type, event_version, aggregate_type, aggregate_id, ordering_key, payload)
@@ -172,7 +172,7 @@ describe('the trait that distinguishes rejected events from accepted events', ()
     expect(Object.fromEntries(contrast!.traits.map(({ name, value }) => [name, value]))).toEqual(traits)
   })
 
-  test('is not inferred from events that were only accepted after an outage', async () => {
+  test('is absent if the other events were accepted only after the last rejection', async () => {
     await write('New', null, 3)
     await settle('a', await claim('a'), retryAfter(3_600_000))
     await insert(...accepted)

@@ -124,7 +124,7 @@ const changes = [
 ]
 
 test.each(changes)(
-  'if $change, the backlog is at destination $at, and at its original destination after a rollback',
+  'if $change, the backlog is queued for destination $at until the deployment is rolled back',
   async ({ before, after, at, paused = [] }) => {
     expect((await deploy(before)).paused).toEqual([])
 
@@ -140,8 +140,8 @@ test.each(changes)(
   },
 )
 
-describe('a renamed destination', () => {
-  test('cannot be claimed until all batches of its backlog have moved ahead of newer events', async () => {
+describe('renaming a destination', () => {
+  test('prevents claims until the entire backlog has moved ahead of newer events', async () => {
     await deploy('a q1 X')
     const backlog = await write('X', 'k', 520)
 
@@ -179,7 +179,7 @@ describe('a renamed destination', () => {
     expect(await drain('b')).toEqual([first, ...rest])
   })
 
-  test('waits for a transaction that has written to the former name', async () => {
+  test('waits for an open transaction that wrote an event under the former name', async () => {
     await deploy('a q1 X')
     await writer.query('BEGIN')
     const first = await writer.write('X', 'k')
@@ -192,7 +192,7 @@ describe('a renamed destination', () => {
     expect(await drain('b')).toEqual([...first, ...second])
   })
 
-  test('stays paused after a timeout until the next migration moves the remaining events', async () => {
+  test('leaves it paused after a timeout until the next migration moves the remaining events', async () => {
     await deploy('a q1 X')
     const backlog = await write('X', 'k', 2)
     const inFlight = await claim('a')
@@ -210,7 +210,7 @@ describe('a renamed destination', () => {
   })
 
   test.each(['never', 'before', 'meanwhile'])(
-    "rejects a resume during the rename and preserves an operator's pause (paused: %s)",
+    'rejects the resume command until the rename finishes (paused by an operator: %s)',
     async (when) => {
       await deploy('a q1 X')
       const backlog = await write('X', 'k', 2)
@@ -246,7 +246,7 @@ describe('a renamed destination', () => {
     ['a former name', { destination: 'a' }, [0]],
     ['event type', { eventType: 'X' }, [0, 1, 2]],
   ])(
-    'receives events delivered under its former names in a replay filtered by %s',
+    'lets a replay filtered by %s include events delivered under its former names',
     async (_, filter, expectedIndexes) => {
       const history: string[] = []
       for (const name of ['a', 'b', 'c']) {
@@ -275,31 +275,34 @@ describe('a renamed destination', () => {
       'd',
     ],
     ['its temporary name, after a reverted rename', ['a q1 X', 'b q1 X', 'a q1 X', 'a q1 X, b q2 Y'], 'a', 'b'],
-  ])('keeps its history when a former name is used again: %s', async (_, deployments, xDestination, yDestination) => {
-    const history = { X: [] as string[], Y: [] as string[] }
-    for (const description of deployments) {
-      await deploy(description)
-      for (const type of ['X', 'Y'] as const) {
-        if (description.includes(type)) {
-          history[type].push(...(await write(type, type)))
+  ])(
+    'keeps replay histories separate if another destination takes %s',
+    async (_, deployments, xDestination, yDestination) => {
+      const history = { X: [] as string[], Y: [] as string[] }
+      for (const description of deployments) {
+        await deploy(description)
+        for (const type of ['X', 'Y'] as const) {
+          if (description.includes(type)) {
+            history[type].push(...(await write(type, type)))
+          }
+        }
+        for (const name of parseRouting(description).destinations) {
+          await drain(name)
         }
       }
-      for (const name of parseRouting(description).destinations) {
-        await drain(name)
+
+      for (const [filter, X, Y] of [
+        [{ destination: xDestination }, history.X, []],
+        [{ destination: yDestination }, [], history.Y],
+        [{}, history.X, history.Y],
+      ] as const) {
+        await act('replay', filter)
+        expect({ X: await drain(xDestination), Y: await drain(yDestination) }).toEqual({ X, Y })
       }
-    }
+    },
+  )
 
-    for (const [filter, X, Y] of [
-      [{ destination: xDestination }, history.X, []],
-      [{ destination: yDestination }, [], history.Y],
-      [{}, history.X, history.Y],
-    ] as const) {
-      await act('replay', filter)
-      expect({ X: await drain(xDestination), Y: await drain(yDestination) }).toEqual({ X, Y })
-    }
-  })
-
-  test('replays an event that was discarded under its former name only once', async () => {
+  test('lets an event discarded under the former name be replayed exactly once', async () => {
     await deploy('a q1 X')
     const discarded = await write('X')
     await act('discard', { destination: 'a' })
@@ -311,7 +314,7 @@ describe('a renamed destination', () => {
     }
   })
 
-  test('merges existing events for both names but holds new events that specify the former name', async () => {
+  test('merges the events queued for both names but not later events that specify the former name', async () => {
     await deploy('a q1')
     const backlog = [
       ...(await write('X', 'k', 2, { destination: 'a' })),
@@ -325,7 +328,7 @@ describe('a renamed destination', () => {
     expect((await deploy('b q1')).stranded).toEqual([{ destination: 'a', events: 1 }])
   })
 
-  test('retries a failed event only if the event blocks its key', async () => {
+  test('moves and retries a failed event only if the event blocks its ordering key', async () => {
     await deploy('a q1 XS')
     const [blocking] = await write('X', 'k')
     await write('S', 'other')
@@ -357,7 +360,7 @@ describe('a renamed destination', () => {
     expect(await drain('a')).toEqual(backlog)
   })
 
-  test('stays paused after a rollback if an operator paused it under the new name', async () => {
+  test('keeps it paused after a rollback if an operator paused it under the new name', async () => {
     await deploy('a q1 X')
     await deploy('b q1 X')
     await operate('pause', 'b')
@@ -384,7 +387,7 @@ describe('a renamed destination', () => {
   })
 })
 
-describe('a new bus without subscribers', () => {
+describe('a destination that switches to a new bus without subscribers', () => {
   test('stays paused through later deployments until an operator resumes it', async () => {
     await deploy('a bus1 X')
     const backlog = await write('X', 'k', 2)
@@ -400,7 +403,7 @@ describe('a new bus without subscribers', () => {
     expect(await drain('a')).toEqual(backlog)
   })
 
-  test('resumes after reverting to its previous target only once the relay has been updated', async () => {
+  test('stays paused after switching back to its original bus until the relay has been updated', async () => {
     for (const description of ['a bus1 X', 'a bus2 X', 'a bus3 X']) {
       await deploy(description)
     }
@@ -413,7 +416,7 @@ describe('a new bus without subscribers', () => {
   })
 
   test.each(['before', 'after'])(
-    'keeps the pause that an operator set %s the deployment through a rollback',
+    'stays paused after a rollback if an operator paused it %s the deployment',
     async (when) => {
       await deploy('a bus1 X')
       if (when === 'before') {
@@ -483,7 +486,7 @@ describe('deleting a construct', () => {
     expect(await readPausedNames()).toEqual(paused)
   })
 
-  test('keeps a reverted destination paused because the earlier relay still targets the new bus', async () => {
+  test('keeps a destination paused if the construct had switched it back to its original bus', async () => {
     const creation = randomUUID()
     await deploy('a bus1 X, b bus3 Y')
     await deploy('a bus2 X, b bus3 Y')
@@ -600,7 +603,7 @@ describe('a migration that CloudFormation has canceled', () => {
     expect(changeNumber).toBeGreaterThan(7)
   })
 
-  test('changes nothing after the rollback has run because every write is fenced', async () => {
+  test('changes nothing once a later migration has run', async () => {
     const install = (
       context: ReturnType<typeof invoke>,
       description: string,
@@ -654,7 +657,7 @@ describe('a migration that CloudFormation has canceled', () => {
     expect(beforeCommit).toBeInstanceOf(SupersededError)
   })
 
-  test('is not superseded by a duplicate of its request or by a record with a future timestamp', async () => {
+  test('is not treated as superseded by a duplicate invocation or an invocation with a future start time', async () => {
     const first = createInvocation()
     await takeTurn(invoke({ ...first, startedAtMs: ++nowMs }))
     await expect(takeTurn(invoke(first))).resolves.toBeDefined()

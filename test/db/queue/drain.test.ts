@@ -54,19 +54,22 @@ test.each([
   ['retries', 400, 400, 'UPDATE outbox.queue SET priority = -1, tries = 2'],
   ['events that an operator has sent', 400, 400, 'UPDATE outbox.queue SET priority = 1'],
   ['probe candidates', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
-])('a drain finds a healthy event among more blocked %s than two claims examine', async (_, before, after, change) => {
-  await addBlocked(before)
-  const healthy = await write('A', 'healthy')
-  await addBlocked(after)
-  if (change !== null) {
-    await query(change)
-  }
+])(
+  'a relay run in the drain profile delivers an event hidden among hundreds of blocked %s',
+  async (_, before, after, change) => {
+    await addBlocked(before)
+    const healthy = await write('A', 'healthy')
+    await addBlocked(after)
+    if (change !== null) {
+      await query(change)
+    }
 
-  const { claims, delivered } = await drain()
+    const { claims, delivered } = await drain()
 
-  expect(delivered).toEqual(healthy)
-  expect(claims).toBeLessThan(15)
-})
+    expect(delivered).toEqual(healthy)
+    expect(claims).toBeLessThan(15)
+  },
+)
 
 test.each([
   [
@@ -92,19 +95,22 @@ test.each([
       await query(`UPDATE outbox.destinations SET retries_paused_until = ${inAnHour}`)
     },
   ],
-])('a drain ends despite continuous writes to a blocked key if %s', async (_, maxPerSecond, holdTheRest) => {
-  await write('A', null, 3)
-  await write('A', 'longer than a run', 110)
-  await holdTheRest()
-  const claimAfterWrites: OutboxStore['claim'] = async (request) => {
-    await addBlocked(50)
-    return rig.store.claim(request)
-  }
+])(
+  'a relay run in the drain profile ends despite continuous writes to a blocked key if %s',
+  async (_, maxPerSecond, holdTheRest) => {
+    await write('A', null, 3)
+    await write('A', 'longer than a run', 110)
+    await holdTheRest()
+    const claimAfterWrites: OutboxStore['claim'] = async (request) => {
+      await addBlocked(50)
+      return rig.store.claim(request)
+    }
 
-  expect(await drain({ ...rig.store, claim: claimAfterWrites }, maxPerSecond)).toEqual({ claims: 2, delivered: [] })
-})
+    expect(await drain({ ...rig.store, claim: claimAfterWrites }, maxPerSecond)).toEqual({ claims: 2, delivered: [] })
+  },
+)
 
-test('an unfinished claim returns no row unless the relay sets wantsUnfinished', async () => {
+test('a claim that reaches its scan limit returns an empty batch only if wantsUnfinished is set', async () => {
   await addBlocked(500)
   await query('UPDATE outbox.queue SET priority = 1')
   const claimWithLimits = (limits: object) =>

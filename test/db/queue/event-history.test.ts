@@ -30,8 +30,8 @@ const list = async (search: Partial<EventSearch>) =>
   }))
 const readDetails = async (id: string | undefined) => (await readEventDetails(executor, 'outbox', id!))!
 
-describe('the history of an event', () => {
-  test('keeps the earlier failure after a redrive, while the event is pending again', async () => {
+describe('readEventDetails', () => {
+  test("still reports an event's earlier failure after the event is redriven, rerouted and delivered", async () => {
     const [id] = await write('E')
     await settle('a', await claim('a'), retryAfter(0))
     await settle('a', await claim('a'), failed)
@@ -60,7 +60,7 @@ describe('the history of an event', () => {
     ])
   })
 
-  test('keeps the earlier errors of a delivered event', async () => {
+  test('includes the earlier error in the history of a delivered event', async () => {
     const [id] = await write('E')
     await settle('a', await claim('a'), retryAfter(0))
     await settle('a', await claim('a'), delivered)
@@ -71,7 +71,7 @@ describe('the history of an event', () => {
     })
   })
 
-  test('counts the events that it blocks at each destination', async () => {
+  test('counts the later events that an event blocks at each destination', async () => {
     const ids = await write('Both', 'k', 4)
     const [first, ...others] = await claim('a')
     await settle('a', [first!], failed)
@@ -85,7 +85,7 @@ describe('the history of an event', () => {
     expect((await readDetails(ids[2])).destinations[0]).toMatchObject({ behind: 1 })
   })
 
-  test('has the time and reason of the last rejection of a retried event', async () => {
+  test('reports the time and reason of the last rejection for an event awaiting a retry', async () => {
     const [id] = await write('E')
     expect((await readDetails(id)).destinations).toMatchObject([{ triedAtMs: null, lastErrorCode: null }])
 
@@ -123,7 +123,7 @@ describe('a list of events', () => {
   })
 })
 
-test('each read of a payload is recorded in the audit log', async () => {
+test('reading a payload is recorded in the audit log once per request ID', async () => {
   const [id = ''] = await write('E')
   const readRequest = { id, actor: 'ann', request: randomUUID() }
 

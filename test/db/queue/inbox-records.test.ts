@@ -43,8 +43,8 @@ beforeEach(async () => {
   })
 })
 
-describe('the consumers of an event', () => {
-  test('are listed from its inbox records, oldest first and including replays', async () => {
+describe('looking up the consumers that handled an event', () => {
+  test("lists the event's inbox records oldest first, including replays", async () => {
     await recordUnnamed()
     await query(`INSERT INTO outbox.inbox_events (consumer, event_id, replay_id, handled_at) VALUES
       ('stock', '${id}', '', ${secondsAgo(30)}),
@@ -65,18 +65,18 @@ describe('the consumers of an event', () => {
     })
   })
 
-  test('are an empty list if the inbox is empty', async () => {
+  test('returns an empty list if the inbox is empty', async () => {
     expect(await readInbox()).toEqual({ access: 'readable', error: null, handled: [] })
   })
 
-  test('are found in an inbox of the first release, which has no named consumers', async () => {
+  test("works with the first release's inbox, which has no named consumers", async () => {
     await query('DROP TABLE outbox.inbox_events')
     await recordUnnamed()
 
     expect(await readInbox()).toMatchObject({ access: 'readable', handled: [{ consumer: null }] })
   })
 
-  test('are reported as absent without querying an inbox that does not exist', async () => {
+  test('reports a missing inbox as absent without querying it', async () => {
     await query('DROP TABLE outbox.inbox, outbox.inbox_events')
     api.requests.length = 0
 
@@ -84,7 +84,7 @@ describe('the consumers of an event', () => {
     expect(api.requests.filter(({ sql }) => sql?.includes('inbox'))).toEqual([])
   })
 
-  test('are partially listed with an error if one table cannot be read', async () => {
+  test('returns a partial list and an error if one inbox table cannot be read', async () => {
     await recordUnnamed()
     await query('ALTER TABLE outbox.inbox_events RENAME COLUMN handled_at TO done_at')
 
@@ -95,7 +95,7 @@ describe('the consumers of an event', () => {
     })
   })
 
-  test('are reported as denied if the user cannot read the inbox', async () => {
+  test('reports that access is denied if the user cannot read the inbox', async () => {
     await recordUnnamed()
     if (!isMysql) {
       await query('REVOKE SELECT ON outbox.inbox, outbox.inbox_events FROM outbox_operator')
@@ -128,7 +128,7 @@ async function createMysqlReader(): Promise<SqlExecutor> {
   return api.databaseAs(name)
 }
 
-describe('the lookup does not scan the inbox', () => {
+describe('looking up an event in a large inbox', () => {
   const ROWS = 20_000
   const CONSUMERS = 5
   const tables = ['outbox.inbox', 'outbox.inbox_events']
@@ -163,32 +163,35 @@ describe('the lookup does not scan the inbox', () => {
     return { reads, found: handled.length }
   }
 
-  test.each(['missing', 'outdated', 'accurate'])('if the statistics are %s', async (statistics) => {
-    for (const table of tables) {
-      await query(`ALTER TABLE ${table} ${isMysql ? 'STATS_AUTO_RECALC = 0' : 'SET (autovacuum_enabled = off)'}`)
-    }
+  test.each(['missing', 'outdated', 'accurate'])(
+    'does not scan the tables if the planner statistics are %s',
+    async (statistics) => {
+      for (const table of tables) {
+        await query(`ALTER TABLE ${table} ${isMysql ? 'STATS_AUTO_RECALC = 0' : 'SET (autovacuum_enabled = off)'}`)
+      }
 
-    const record = (eventId: string, condition: string) =>
-      query(`INSERT INTO outbox.inbox_events (consumer, event_id)
+      const record = (eventId: string, condition: string) =>
+        query(`INSERT INTO outbox.inbox_events (consumer, event_id)
         SELECT CONCAT('consumer-', i % ${CONSUMERS}), ${eventId} FROM ${numbers} WHERE ${condition}`)
-    await record(`'${id}'`, `i <= ${CONSUMERS}`)
-    // Collect statistics while each consumer only has one row.
-    if (statistics === 'outdated') {
-      await analyze()
-    }
+      await record(`'${id}'`, `i <= ${CONSUMERS}`)
+      // Collect statistics while each consumer only has one row.
+      if (statistics === 'outdated') {
+        await analyze()
+      }
 
-    await record(`CONCAT(i, '-event')`, 'TRUE')
-    await query(`INSERT INTO outbox.inbox (event_id${isMysql ? ', call_id' : ''})
+      await record(`CONCAT(i, '-event')`, 'TRUE')
+      await query(`INSERT INTO outbox.inbox (event_id${isMysql ? ', call_id' : ''})
       SELECT CONCAT(i, '-event')${isMysql ? `, ''` : ''} FROM ${numbers}`)
-    if (statistics === 'accurate') {
-      await analyze()
-    }
+      if (statistics === 'accurate') {
+        await analyze()
+      }
 
-    const { reads, found } = await countReads()
+      const { reads, found } = await countReads()
 
-    expect(found).toBe(CONSUMERS)
-    expect(reads).toBeGreaterThanOrEqual(CONSUMERS)
-    // MySQL also counts the rows of its own status table.
-    expect(reads).toBeLessThan(ROWS / 10)
-  })
+      expect(found).toBe(CONSUMERS)
+      expect(reads).toBeGreaterThanOrEqual(CONSUMERS)
+      // MySQL also counts the rows of its own status table.
+      expect(reads).toBeLessThan(ROWS / 10)
+    },
+  )
 })

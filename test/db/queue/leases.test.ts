@@ -27,7 +27,7 @@ const claimAndCrash = async (destination = 'a') => {
 }
 const makeEventsDue = () => query(`UPDATE outbox.queue SET next_at = ${dialect.now} WHERE next_at IS NOT NULL`)
 
-test('a retried claim returns the same events, or fewer if the response was too large', async () => {
+test('a claim retried with the same lease token returns the same events, up to its new maxRows', async () => {
   const all = await write('A1', null, 10)
   const token = randomUUID()
 
@@ -57,7 +57,7 @@ test.each([
   expect(await readState()).toEqual(before)
 })
 
-test('a late settlement reports the events that another relay holds without changing them', async () => {
+test('settling an expired lease reports the events as lost without affecting the relay that now holds them', async () => {
   await write('A1', null, 2)
   const expiredClaim = await claimAndCrash()
   await claim('a') // Expires the lease.
@@ -81,7 +81,7 @@ test('unsent events can be claimed again immediately without counting an attempt
   ])
 })
 
-test('repeated crashes shrink claims of suspected poison events to twenty and then one without blocking other events', async () => {
+test('repeated crashes shrink claims of suspected poison events to twenty events and then to one', async () => {
   const all = await write('A1', null, 50)
 
   const sizes: number[] = []
@@ -142,7 +142,7 @@ test("a lease from before the database's restart expires without marking its eve
   expect(await claim('a')).toMatchObject(all.map((id) => ({ id, crashes: 0 })))
 })
 
-test("any settled outcome clears an event's status as a suspected poison event", async () => {
+test("a suspected poison event's crash count resets when a relay schedules a retry for it", async () => {
   await write('A1')
   await claimAndCrash()
   await claim('a')

@@ -36,7 +36,7 @@ const readStatusLines = async () =>
     .filter(({ name }) => name === 'lost')
     .map(({ text, help }) => `${text}. ${help}`)
 
-test('an event that is delivered, failed, discarded, scheduled, unrouted or in flight is not lost', async () => {
+test('delivered, failed, discarded, scheduled, unrouted and in-flight events are not reported as lost', async () => {
   for (const outcome of [delivered, failed]) {
     await rig.write('Made')
     await rig.settle('queue', await rig.claim('queue'), outcome)
@@ -53,7 +53,7 @@ test('an event that is delivered, failed, discarded, scheduled, unrouted or in f
   expect(await rig.query('SELECT * FROM outbox.event_scan')).toEqual([])
 })
 
-test('a lost event shows in the metric and in status until it is repaired', async () => {
+test('metrics and status report an event with no queue row as lost until it is requeued', async () => {
   const [, id] = await rig.write('Made', null, 3)
   await lose(id)
 
@@ -67,7 +67,7 @@ test('a lost event shows in the metric and in status until it is repaired', asyn
   expect(await readStatusLines()).toEqual([])
 })
 
-test("a repair queues a key's events in order regardless of the query plan", async () => {
+test("the repair function requeues a key's lost events in order regardless of the query plan", async () => {
   const written = await rig.write('Made', 'k', 20)
   await rig.query('DELETE FROM outbox.queue')
   const withHashJoins =
@@ -81,7 +81,7 @@ test("a repair queues a key's events in order regardless of the query plan", asy
   )
 })
 
-test('the scan of a large table advances one page per run until it finds a lost event', async () => {
+test('the monitor scans one page of a large events table per run until it finds a lost event', async () => {
   const [oldest] = await rig.write('Made', null, 4500)
   await lose(oldest)
   expect([await runMonitor(), await runMonitor(), await runMonitor()]).toEqual([0, 0, 1])

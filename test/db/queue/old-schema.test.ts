@@ -28,7 +28,7 @@ await rig.query(
 const ADVICE = `needs schema version ${schemaVersion}, but "${SCHEMA}" is at version 17: run "outbox migrate"`
 
 test.each(['erase --key jane --dry-run', 'erase --key jane --reason asked', 'refused', 'adopt --table orders --undo'])(
-  'outbox %s says to migrate an old schema',
+  'outbox %s tells the user to run outbox migrate if the schema is outdated',
   async (command) => {
     const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
 
@@ -37,14 +37,17 @@ test.each(['erase --key jane --dry-run', 'erase --key jane --reason asked', 'ref
   },
 )
 
-test.runIf(rig.engine === 'mysql')('an action says to migrate an old schema before it counts the queue', async () => {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+test.runIf(rig.engine === 'mysql')(
+  'outbox retry --dry-run tells the user to run outbox migrate if the schema is outdated',
+  async () => {
+    const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
 
-  expect(await runCli(['retry', '--all', '--dry-run', '--schema', SCHEMA], terminal)).toBe(4)
-  expect(terminal.errText()).toContain(ADVICE)
-})
+    expect(await runCli(['retry', '--all', '--dry-run', '--schema', SCHEMA], terminal)).toBe(4)
+    expect(terminal.errText()).toContain(ADVICE)
+  },
+)
 
-test("the console's preview of an erasure says to migrate an old schema", async () => {
+test("the console's erasure preview tells the user to run outbox migrate if the schema is outdated", async () => {
   const outbox = { databaseName: 'shop', schema: SCHEMA, actor: 'test', mayWrite: true }
   const request = { selector: { orderingKey: 'jane' } }
   const previewing = usingDatabase({ kind: 'direct', url }, (database) =>
@@ -54,7 +57,7 @@ test("the console's preview of an erasure says to migrate an old schema", async 
   await expect(previewing).rejects.toThrow(ADVICE)
 })
 
-test("a service's erasure says to migrate an old schema", async () => {
+test('eraseEvents tells the user to run outbox migrate if the schema is outdated', async () => {
   const pool = rig.engine === 'mysql' ? mysql.createPool(url) : new pg.Pool({ connectionString: url })
   onTestFinished(() => pool.end())
   const options = { orderingKey: 'jane', actor: 'job', reason: 'asked', schema: SCHEMA }
@@ -63,7 +66,7 @@ test("a service's erasure says to migrate an old schema", async () => {
   await expect(erasing).rejects.toThrow(/run "outbox migrate" and grant outbox_eraser to the user/)
 })
 
-test("reports read the profile and table health on schema version 23, which predates MySQL's doctor", async () => {
+test('readDeliveryState and readQueueHealth still work on schema version 23', async () => {
   await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
   await rig.query(`UPDATE outbox.meta SET schema_version = 23, profile = 'on-demand', tick_seconds = 86400`)
   await usingDatabase({ kind: 'direct', url }, async (database) => {

@@ -20,7 +20,7 @@ beforeEach(() =>
   ),
 )
 
-test('a key progresses independently at each destination of its route', async () => {
+test('an event in flight to one destination does not block its ordering key at another destination', async () => {
   const [id] = await write('Both', 'k')
   const atA = await claim('a')
   expect(ids(atA)).toEqual([id])
@@ -32,7 +32,7 @@ test('a key progresses independently at each destination of its route', async ()
   expect(await claim('b')).toEqual([])
 })
 
-test("a key's events beyond the first hundred are parked until those hundred are delivered", async () => {
+test("a key's events beyond the first 100 cannot be claimed until those 100 are delivered", async () => {
   const all = await write('A1', 'k', 105)
   const first = await claim('a')
   expect(ids(first)).toEqual(all.slice(0, 100))
@@ -44,12 +44,12 @@ test("a key's events beyond the first hundred are parked until those hundred are
   expect(ids(await claim('a'))).toEqual(all.slice(100))
 })
 
-test('a claim shares its rows among the keys', async () => {
+test('a claim divides maxRows evenly among ordering keys', async () => {
   const [k1, k2] = [await write('A1', 'k1', 12), await write('A1', 'k2', 12)]
   expect(ids(await claim('a', { maxRows: 14 }))).toEqual([...k1.slice(0, 7), ...k2.slice(0, 7)])
 })
 
-test('an event that waits for a retry blocks its own key only', async () => {
+test('an event awaiting a retry blocks later events with the same key until the retry is due', async () => {
   const all = await write('A1', 'k', 3)
   const claimedEvents = await claim('a')
   await settle('a', claimedEvents.slice(0, 1), retryAfter(60_000))
@@ -70,7 +70,7 @@ test('a claim skips past all the events of a blocked key', async () => {
   expect(ids(await claim('a', { maxRows: 1 }))).toEqual([other])
 })
 
-test('an event scheduled at most one second ahead is due immediately and ordered, even after a repair', async () => {
+test('an event with an ordering key is due immediately and stays in order if scheduled up to one second ahead', async () => {
   const written = [...(await write('A1', 'k', 1, { inMs: 1000 })), ...(await write('A1', 'k'))]
   const first = await claim('a', { maxRows: 1 })
   expect(ids(first)).toEqual(written.slice(0, 1))
@@ -83,7 +83,7 @@ test('an event scheduled at most one second ahead is due immediately and ordered
   expect(await query(`SELECT 1 FROM outbox.queue WHERE ${isDue}`)).toHaveLength(2)
 })
 
-test('an event without a key keeps even the shortest delay', async () => {
+test('an event without an ordering key is not due before available_at, even if that is one second away', async () => {
   await write('A1', null, 1, { inMs: 1000 })
 
   expect(
@@ -91,7 +91,7 @@ test('an event without a key keeps even the shortest delay', async () => {
   ).toHaveLength(1)
 })
 
-test('a scheduled event is not ordered within its key', async () => {
+test('a scheduled event does not block later events with the same key', async () => {
   await write('A1', 'k', 1, { inMs: 60_000 })
   const [later] = await write('A1', 'k')
   expect(ids(await claim('a'))).toEqual([later])

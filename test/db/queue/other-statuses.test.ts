@@ -40,7 +40,7 @@ test.for([
   ['replay', 'discarded', {}, undefined],
   ['discard', undefined, {}, undefined],
 ] as const)(
-  'the preview of %s for the status %s counts the matches of other statuses',
+  "the console's preview of %s with status %s counts matches in other statuses only where relevant",
   async ([action, status, others, all]) => {
     const filter = { eventType: 'Price', status, to: action === 'reroute' ? 'b' : undefined }
     const { otherStatuses, filterForAll } = await preview({ action, filter })

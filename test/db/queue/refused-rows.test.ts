@@ -107,7 +107,7 @@ async function runMonitor(): Promise<readonly number[]> {
   return values
 }
 
-test('refused rows show in the metric and in status, without their payloads, until none is left', async () => {
+test('metrics and status report refused rows without their payloads until the rows are discarded', async () => {
   const { row } = await insertRefusedRow(BARE_STRING, { payload: '"secret"' })
   await insertRefusedRow('payload is not JSON', { payload: 'secret' })
   await insertRefusedRow('event_type is null', { source: 'shop.other', event_type: null })
@@ -146,7 +146,7 @@ test('a role that cannot read refused rows still gets the other metrics', async 
   expect(await readMetrics(database, 'outbox', 'shop')).toContain('outbox_lost_events{installation="shop"} 0')
 })
 
-test('rows that an interrupted adoption holds back raise the alarm after 15 minutes', async () => {
+test('unsent rows held by an interrupted outbox adopt count toward RefusedRows after 15 minutes', async () => {
   for (const [isSent, minutes] of [
     [false, 1],
     [true, 16],
@@ -162,7 +162,7 @@ test('rows that an interrupted adoption holds back raise the alarm after 15 minu
   expect((await outbox('status')).out).toContain('an unfinished adoption is holding back at least 1 row')
 })
 
-test('a corrected row is unchanged by a dry run and then sent once with its ID and source ID', async () => {
+test('refused send queues a corrected row once with its event ID and source ID, except in a dry run', async () => {
   const { row, id } = await insertRefusedRow('event_type is null', {
     event_type: null,
     ordering_key: '',
@@ -194,7 +194,7 @@ test('a corrected row is unchanged by a dry run and then sent once with its ID a
   expect((await outbox('show', id)).out).toMatch(/send-refused by database user refused_\w+.*: corrected/)
 })
 
-test('send queues the valid rows in order and leaves an invalid row unchanged', async () => {
+test('refused send --unquote queues the valid rows in order but leaves an invalid row unchanged', async () => {
   await insertRefusedRow(BARE_STRING, { payload: JSON.stringify('{"n": 1, "text": "a\\"📦"}') })
   const { row } = await insertRefusedRow(BARE_STRING, { payload: '"secret"' })
   await insertRefusedRow(BARE_STRING, { payload: JSON.stringify('[2]') })
@@ -211,7 +211,7 @@ test('send queues the valid rows in order and leaves an invalid row unchanged', 
   expect((await readQueuedEvents()).map(({ payload }) => payload)).toEqual(['{"n": 1, "text": "a\\"📦"}', '[2]'])
 })
 
-test('--wrap nests a JSON value as is and converts any other text to a string', async () => {
+test('refused send --wrap nests valid JSON as is and any other text as a string', async () => {
   for (const payload of ['"text"', '<a b="c"/>\n', '']) {
     await insertRefusedRow('payload is not JSON', { payload })
   }
@@ -227,7 +227,7 @@ test('--wrap nests a JSON value as is and converts any other text to a string', 
   expect(bodies).toEqual(['text', '<a b="c"/>\n', ''])
 })
 
-test('a payload can be exported with an audit entry, edited and sent byte for byte', async () => {
+test('refused show --payload and refused send --payload-file preserve a payload byte for byte', async () => {
   const payload = `{ "text":  "${'📦ë\\\\'.repeat(7000)}", "n": 1.0`
   const { row } = await insertRefusedRow('payload is not JSON', { payload })
   expect((await outbox('refused', 'show', '--row', row, '--payload')).out).toBe(payload)
@@ -244,7 +244,7 @@ test('a payload can be exported with an audit entry, edited and sent byte for by
   expect(await readQueuedEvents()).toMatchObject([{ payload: `${payload}}\r\n` }])
 })
 
-test('a row whose mapping failed is not sent until the missing column is specified', async () => {
+test('refused send rejects a row whose ordering_key could not be computed until --set provides it', async () => {
   const { row } = await insertRefusedRow('ordering_key could not be computed', { source_row: '{"key":"x"}' })
   expect(await send('--row', row, '--set', 'event_type=Other')).toMatchObject({
     code: 2,
@@ -257,7 +257,7 @@ test('a row whose mapping failed is not sent until the missing column is specifi
   expect(await readQueuedEvents()).toMatchObject([{ ordering_key: 'x' }])
 })
 
-test('a row with the same ID as another event is only sent with --new-id', async () => {
+test("refused send requires --new-id if another event has the row's event ID", async () => {
   const [id = ''] = await rig.write('Other')
   const { row } = await insertRefusedRow('event_type is null', { event_type: null, event_id: id })
 
@@ -269,7 +269,7 @@ test('a row with the same ID as another event is only sent with --new-id', async
   expect(await readQueuedEvents()).toMatchObject([{ id }, { event_type: 'Made', headers: '{"source-id":"17"}' }])
 })
 
-test('each row is sent or discarded once despite retried calls and concurrent operators', async () => {
+test('each refused row is sent or discarded once despite retried calls and concurrent operators', async () => {
   const executeTwice: SqlExecutor['execute'] = async (statement) => {
     await rig.executor.execute(statement)
     return rig.executor.execute(statement)
@@ -295,7 +295,7 @@ test('each row is sent or discarded once despite retried calls and concurrent op
   expect(await readAuditLog()).toHaveLength(7)
 })
 
-test('a discard deletes the matching rows, with one entry in the audit log', async () => {
+test('refused discard deletes only the matching rows, with one entry in the audit log', async () => {
   const { row } = await insertRefusedRow('headers is not a JSON object', {})
   for (let count = 0; count < 2; count++) {
     await insertRefusedRow(BARE_STRING, {})
@@ -319,7 +319,7 @@ test('a discard deletes the matching rows, with one entry in the audit log', asy
   expect(await readAuditLog()).toEqual([{ action: 'discard-refused', reason: 'tests', events: 2 }])
 })
 
-test("a row refused by an adopted table's trigger is sent with its assigned event ID", async () => {
+test("refused send keeps the event ID that an adopted table's trigger assigned to the row", async () => {
   const table = rig.engine === 'mysql' ? 'outbox.refusing' : 'public.refusing'
   await rig.query(`CREATE TABLE ${table} (id bigint PRIMARY KEY, event_type text, payload text)`)
   const terminal = fakeTerminal()

@@ -4,7 +4,7 @@ import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('removal')
 
-test("the guide's statements remove the schema and its roles but keep the shared roles", async () => {
+test('the SQL in the removal guide drops the schema and its roles but keeps the shared outbox_writer role', async () => {
   await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
   const isMysql = rig.engine === 'mysql'
   const blocks = [...readFileSync('docs/guide/remove.md', 'utf8').matchAll(/^```sql\n([^]*?)^```$/gm)]

@@ -26,7 +26,7 @@ beforeEach(async () => {
   await rig.query('DELETE FROM outbox.slots')
 })
 
-test('concurrent relays get no more slots than exist', async () => {
+test('concurrent takeSlot calls acquire no more helper slots than the limit', async () => {
   const results = await Promise.all(Array.from({ length: 10 }, (_, index) => takeSlot(`relay-${index}`, { slots: 3 })))
 
   expect(results.filter(Boolean)).toHaveLength(3)
@@ -34,14 +34,14 @@ test('concurrent relays get no more slots than exist', async () => {
   expect(await takeSlot('restart', { kind: 'restart' })).toBe(true)
 })
 
-test('a repeated call does not take a second slot', async () => {
+test('repeating takeSlot with the same holder does not use a second slot', async () => {
   for (const holder of ['a', 'a', 'b', 'a']) {
     expect(await takeSlot(holder, { slots: 2 })).toBe(true)
   }
   expect(await takeSlot('c', { slots: 2 })).toBe(false)
 })
 
-test('a reservation admits only one helper, which frees the slot when it ends', async () => {
+test('a reserved slot admits only one helper relay until that helper frees it', async () => {
   await takeSlot('reserved')
   expect(await takeSlot('first', { reservation: 'reserved' })).toBe(true)
   expect(await takeSlot('duplicate', { reservation: 'reserved' })).toBe(false)
@@ -50,7 +50,7 @@ test('a reservation admits only one helper, which frees the slot when it ends', 
   expect(await takeSlot('next')).toBe(true)
 })
 
-test('the status counts running helpers and recent restarts', async () => {
+test('status counts running helper relays and recent restarts', async () => {
   await rig.store.recordPass({ id: 'pass', kind: 'relay', totals: null })
   await takeSlot('reserved', { slots: 3 })
   await takeSlot('running', { slots: 3, reservation: 'a' })
@@ -68,7 +68,7 @@ async function holdSnapshot(): Promise<void> {
   await session.query("SELECT 'confidential' FROM outbox.meta")
 }
 
-test('a session is reported without its query for as long as it holds a snapshot', async () => {
+test('horizon_holders lists a session without its query text for as long as the session holds a snapshot', async () => {
   // MySQL refreshes its list of transactions only after 100 ms without a reader.
   const polling = { interval: 250 }
   await holdSnapshot()
@@ -112,17 +112,20 @@ test.runIf(isPostgres)(
   },
 )
 
-test.runIf(isPostgres)('an Aurora reader is reported as a standby but the writer is not', async () => {
-  await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
-  await rig.query(`CREATE FUNCTION outbox.aurora_replica_status()
+test.runIf(isPostgres)(
+  'horizon_holders lists an Aurora reader as a standby but omits the writer instance',
+  async () => {
+    await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
+    await rig.query(`CREATE FUNCTION outbox.aurora_replica_status()
       RETURNS TABLE (server_id text, session_id text, feedback_xmin text)
       LANGUAGE sql AS $$ VALUES ('writer', 'MASTER_SESSION_ID', '3'), ('reader', 'id', '3') $$`)
 
-  expect(await findHolder('reader')).toMatchObject({ kind: 'standby', seconds: null })
-  expect(await findHolder('writer')).toBeUndefined()
-})
+    expect(await findHolder('reader')).toMatchObject({ kind: 'standby', seconds: null })
+    expect(await findHolder('writer')).toBeUndefined()
+  },
+)
 
-test.runIf(isPostgres)('sessions are still reported if listing Aurora readers fails', async () => {
+test.runIf(isPostgres)('horizon_holders still lists sessions if aurora_replica_status fails', async () => {
   await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
   await rig.query('CREATE FUNCTION outbox.aurora_replica_status() RETURNS integer LANGUAGE sql AS $$ SELECT 1 $$')
   await holdSnapshot()
@@ -142,7 +145,7 @@ test.runIf(isPostgres)('horizon_holders returns partial or no results if its own
   expect(await rig.store.horizonHolders(anyAge)).toEqual([])
 })
 
-test('the status still works on a schema of an earlier release', async () => {
+test('status skips the check for long-running transactions if an older schema has no horizon_holders function', async () => {
   await rig.query('DROP FUNCTION outbox.horizon_holders')
   await rig.query('DROP TABLE outbox.slots')
 

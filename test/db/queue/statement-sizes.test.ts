@@ -33,7 +33,7 @@ const readRoutineSource = (name: string) =>
 
 beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
 
-test('an operator can reroute from the maximum number of sources through the Data API', async () => {
+test('a reroute from MAX_SWEPT_SOURCES destinations moves all events in order through the Data API', async () => {
   const user = `operator_${randomUUID().slice(0, 8)}`
   if (rig.engine === 'postgres') {
     await rig.query(`CREATE ROLE ${user} LOGIN IN ROLE outbox_operator`)
@@ -67,7 +67,7 @@ test('an operator can reroute from the maximum number of sources through the Dat
   expect(moved.map(({ id }) => id)).toEqual(written)
 })
 
-describe('a deployment that releases unrouted events in batches', () => {
+describe('a deployment that applies a new route to unrouted events in batches', () => {
   const countParkedEvents = async () =>
     (await rig.query(`SELECT seq FROM outbox.queue WHERE destination = '' AND next_at IS NULL`)).length
   const routes = [{ eventType: '*', to: 'a' }]
@@ -118,7 +118,7 @@ describe('a deployment that releases unrouted events in batches', () => {
   })
 })
 
-test('too many events waiting to be routed hold back even an unrelated destination', async () => {
+test('reroute_horizon blocks even an unrelated destination if too many events are waiting to be routed', async () => {
   const isMysql = rig.engine === 'mysql'
   const sqlWithLowerLimit = readRoutineSource('reroute_horizon')
     .replace(/reroute_horizon\w*\(/, 'lowered_horizon(')
@@ -218,7 +218,7 @@ describe('with events blocked by a failed event', () => {
       () => configure(dataApi, 'outbox', { destinations: ['a'], routes: [{ eventType: '*', to: 'a' }] }),
     ],
   ])(
-    'an erasure does not unblock a match that %s moves to a position it has already searched',
+    'an erasure does not unblock a matching event that %s moves into an already searched range',
     async (_, origin, move) => {
       await shortenCalls()
       const [head] = await block('k', 2)
@@ -238,7 +238,7 @@ describe('with events blocked by a failed event', () => {
     },
   )
 
-  test('an erasure keeps the blocking event if events were rerouted while it waited for its locks', async () => {
+  test('an erasure postpones erasing the failed event if a reroute commits while the erasure waits for a lock', async () => {
     const [head] = await block('k', 1)
     await change('events', head, `aggregate_id = 'jane'`)
 
@@ -257,7 +257,7 @@ describe('with events blocked by a failed event', () => {
     expect(await step).toMatchObject({ erased: 0, waiting: 1 })
   })
 
-  test('an abandoned erasure does not retain the ID of an event that another erasure deletes', async () => {
+  test("an abandoned erasure's audit entry does not retain the ID of an event that another erasure deletes", async () => {
     await shortenCalls()
     const [[jane], [john], [named]] = [await block('k', 3), await block('l', 3), await block('m', 3)]
     await change('events', jane, `aggregate_id = 'jane'`)
@@ -284,7 +284,7 @@ describe('with events blocked by a failed event', () => {
     expect(await readNotes(6)).toEqual([expect.stringContaining('unblocks at least 4 other events')])
   })
 
-  test('show stops counting blocked events at its limit', async () => {
+  test('readEventDetails stops counting blocked events at maxCountedEvents', async () => {
     const [head] = await block('k', 3)
     const details = await readEventDetails(withRewrittenSql(`LIMIT ${maxCountedEvents}`, 'LIMIT 2'), 'outbox', head!)
 
@@ -294,28 +294,31 @@ describe('with events blocked by a failed event', () => {
   test.each([
     [minDeepEvents - 2, 3],
     [minDeepEvents - 1, 2],
-  ])('status reads only the oldest events if the backlog is deep: %i due events', async (due, behind) => {
-    await block('k', 3)
-    const sampling = withRewrittenSql('LIMIT 50000', 'LIMIT 2')
-    const database: SqlDatabase = {
-      ...dataApi,
-      async execute(statement) {
-        const result = await sampling.execute(statement)
-        return { ...result, rows: result.rows.map((row) => (Number(row['due']) === 3 ? { ...row, due } : row)) }
-      },
-    }
+  ])(
+    'status samples the oldest events only if the backlog reaches minDeepEvents (%i due events)',
+    async (due, behind) => {
+      await block('k', 3)
+      const sampling = withRewrittenSql('LIMIT 50000', 'LIMIT 2')
+      const database: SqlDatabase = {
+        ...dataApi,
+        async execute(statement) {
+          const result = await sampling.execute(statement)
+          return { ...result, rows: result.rows.map((row) => (Number(row['due']) === 3 ? { ...row, due } : row)) }
+        },
+      }
 
-    expect((await readDeliveryState(database, 'outbox')).causes).toMatchObject([{ events: 1, behind }])
-  })
+      expect((await readDeliveryState(database, 'outbox')).causes).toMatchObject([{ events: 1, behind }])
+    },
+  )
 })
 
-describe('an action on a queue in pages', () => {
+describe('reading a large queue in pages', () => {
   const inPages = { pageRows: 2 }
 
   test.each([
     ['all keys', {}],
     ['one key', { orderingKey: 'k' }],
-  ])('preserves key order in a reroute if an event was in flight when its page was read (%s)', async (_, filter) => {
+  ])('reroute preserves order if an event was in flight when its page was read (%s)', async (_, filter) => {
     const written = await rig.write('Other', 'k', 7, { destination: 'a' })
     const inFlight = await rig.claim('a', { maxRows: 1 })
     const releasingAfterFirstPage: SqlExecutor = {
@@ -345,7 +348,7 @@ describe('an action on a queue in pages', () => {
   // A new MySQL outbox doesn't have those routines, so the upgrade tests cover MySQL using the earlier release's
   // schema.
   test.runIf(rig.engine === 'postgres')(
-    "uses only an earlier release's routines on its schema, as doctor does",
+    'countQueued and readQueueHealth fall back to unpaged routines on schema version 20',
     async () => {
       await rig.write('Other', null, 3, { destination: 'a' })
       await rig.query('DELETE FROM outbox.events')
@@ -364,7 +367,7 @@ describe('an action on a queue in pages', () => {
     },
   )
 
-  test('says that its count of overtaking events is a lower bound', async () => {
+  test("the release action's preview marks its count of overtaking events as a lower bound", async () => {
     await rig.write('Other', 'k', 4, { destination: 'a' })
     await rig.settle('a', await rig.claim('a', { maxRows: 1 }), failed)
     const preview = await previewAction(dataApi, 'outbox', { action: 'release', filter: {} }, inPages)
@@ -373,7 +376,7 @@ describe('an action on a queue in pages', () => {
   })
 })
 
-describe('a replay in pages', () => {
+describe('a paginated replay', () => {
   const inPages = { pageRows: 4 }
   const audit = { actor: 'test', reason: 'test' }
   let written: string[]
@@ -429,7 +432,7 @@ describe('a replay in pages', () => {
   })
 })
 
-test('the backlog reports ages and alarm conditions for events beyond its counting limit', async () => {
+test('the backlog still reports ages, failed events and suspected poison events beyond maxCountedEvents', async () => {
   await rig.write('Other', null, 3, { destination: 'a', inMs: 3_600_000 })
   const changes = {
     b: `due_at = ${ago(600_000)}, next_at = NULL`,

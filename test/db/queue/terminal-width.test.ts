@@ -47,7 +47,7 @@ describe.each([80, 120])('at %i columns', (width) => {
     [`show ${BLOCKED_ID}`, FAILED_ID],
     ['release --all --dry-run', FAILED_ID],
     ['discard --dry-run', 'requires a filter'],
-  ])('%s exceeds the width only for commands', async (command, expectedText) => {
+  ])('outbox %s fits every line in the terminal except suggested commands', async (command, expectedText) => {
     const output = await runAtWidth(command, width)
 
     const longLines = output.split('\n').filter((line) => line.length > width)
@@ -83,6 +83,6 @@ it.each([
   [160, /^ID .* ATTEMPTS\n/],
   [0, /^ID .* ATTEMPTS\n/],
   [undefined, /^ID .* ATTEMPTS +WAITS FOR, LAST ERROR\n/],
-])('list shows every field if the width is %s', async (width, expected) => {
+])('list uses the layout for a terminal width of %s', async (width, expected) => {
   expect(await runAtWidth('list', width)).toMatch(expected)
 })

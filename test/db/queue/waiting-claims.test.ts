@@ -50,7 +50,7 @@ test('a waiting claim returns a scheduled event when it becomes due', async () =
   expect(ids(await expectPromptResult(claim('a', { waitMs })))).toEqual(later)
 })
 
-test('a waiting claim returns an unrouted event when it gets a route', async () => {
+test('a waiting claim returns an unrouted event as soon as a matching route is deployed', async () => {
   const [unroutedId] = await write('Lost')
   expect(await claim('b')).toEqual([]) // The event has no route yet.
 
@@ -66,7 +66,7 @@ test('a claim does not wait if other relays hold all due events', async () => {
   expect(await expectPromptResult(claim('a', { waitMs }))).toEqual([])
 })
 
-test('a claim does not wait while holding the destination lock that it took to route events', async () => {
+test('a claim returns without waiting if it has taken a lock to process unrouted events', async () => {
   await write('Lost')
   expect(await expectPromptResult(claim('a', { waitMs }))).toEqual([])
 })

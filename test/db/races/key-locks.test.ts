@@ -32,7 +32,7 @@ describe.each(['READ UNCOMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'SERIALI
     await query('SELECT 1 FROM outbox.migrations LIMIT 1')
   }
 
-  test("an uncommitted import doesn't block other keys", async () => {
+  test("an uncommitted bulk insert doesn't block writers of other ordering keys", async () => {
     await begin(first)
     await writeEvents(first, [...unrelatedEvents('import'), { orderingKey: collidingKeys[0] }])
     expect(
@@ -75,7 +75,7 @@ describe.each(['READ UNCOMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'SERIALI
 })
 
 test.each(['NULL', 'a,b', '{"\\', ' a '])(
-  "locking the key %j doesn't prevent a similar key from being locked",
+  'a transaction that has written the ordering key %j still locks the key "a" when writing it',
   async (key) => {
     await first.query('BEGIN')
     await first.write('A', key)

@@ -35,9 +35,9 @@ const writeFailedEvents = async (count: number) => {
 }
 const replay = (session: Session, filter: object) => session.act('replay', filter)
 
-describe('an operator action', () => {
+describe('operator actions under concurrency', () => {
   test.each(['redrive', 'discard', 'release'])(
-    '%s preserves key order by waiting for a settlement on the same queue',
+    "%s preserves order by waiting for a relay's uncommitted settlement at the same destination",
     async (action) => {
       const [first, ...laterIds] = await write('A', 'k', 3)
       const claimedEvents = await rig.claim('a')
@@ -59,7 +59,7 @@ describe('an operator action', () => {
     },
   )
 
-  test('skips events that another action changed while it waited', async () => {
+  test('discard skips failed events that are redriven while it is waiting for a lock', async () => {
     const eventIds = await writeFailedEvents(3)
     await a.query('BEGIN')
     expect(await a.act('redrive', { ids: eventIds.slice(0, 2) })).toBe(2)
@@ -97,27 +97,30 @@ describe('an operator action', () => {
     ['filter by status', { status: 'pending' }, 0],
     ['filter by time', { untilMs: Date.now() - 3_600_000 }, 0],
     ['filter by event type', { eventType: 'A' }, 1],
-  ])('applies its filter again to an event that failed while it waited: %s', async (_, filter, discarded) => {
-    await write('A')
-    await rig.settle('a', await rig.claim('a'), retryAfter(0))
-    await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(86_400_000)}`)
-    const failAgain = async () => a.settle('a', await a.claim('a'), { ...failed, errorCode: 'Y' } as Outcome)
+  ])(
+    'discard rechecks its %s if an event fails while the discard is waiting for a lock',
+    async (_, filter, discarded) => {
+      await write('A')
+      await rig.settle('a', await rig.claim('a'), retryAfter(0))
+      await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(86_400_000)}`)
+      const failAgain = async () => a.settle('a', await a.claim('a'), { ...failed, errorCode: 'Y' } as Outcome)
 
-    expect(await actAfter(failAgain, 'discard', filter)).toBe(discarded)
-  })
+      expect(await actAfter(failAgain, 'discard', filter)).toBe(discarded)
+    },
+  )
 
-  test('sends nothing to a destination that an operator paused while it waited', async () => {
+  test('send changes no events if the destination is paused while the send is waiting for a lock', async () => {
     await write('A', null, 1, { inMs: 60_000 })
     const pause = { action: 'pause', destination: 'a', actor: 'test', reason: 'test', request: randomUUID() } as const
     expect(await actAfter(() => setPaused(a.executor, 'outbox', pause), 'send', {})).toBe(0)
   })
 
-  test("doesn't count events twice after waiting for another action at an unknown destination", async () => {
+  test("reroute doesn't count events that are concurrently discarded from an unconfigured destination", async () => {
     await write('A', null, 3, { destination: 'misspelled' })
     expect(await actAfter(() => a.act('discard', {}), 'reroute', { to: 'b' })).toBe(0)
   })
 
-  test('skips events that a relay claimed while it waited', async () => {
+  test('discard skips events that a relay claims while the discard is waiting for a lock', async () => {
     const eventIds = await write('A', null, 3)
     await a.query('BEGIN')
     const leasedEvents = await a.claim('a', { maxRows: 2 })
@@ -130,7 +133,7 @@ describe('an operator action', () => {
     expect(ids(leasedEvents)).toEqual(eventIds.slice(0, 2))
   })
 
-  test("doesn't reroute a key if a relay claimed its first event while the action waited", async () => {
+  test("reroute skips a key if a relay claims the key's first event while the reroute is waiting for a lock", async () => {
     await write('A', 'k', 3)
     const other = await write('A', 'other')
 
@@ -144,7 +147,7 @@ describe('an operator action', () => {
     expect(ids(await drain(rig, 'b'))).toEqual(other)
   })
 
-  test('reroutes a key in order if its first event has failed while it waited', async () => {
+  test("reroute preserves order if a key's first event fails while the reroute is waiting for a lock", async () => {
     const eventIds = await write('A', 'k', 3)
     await a.query('BEGIN')
     await a.settle('a', await a.claim('a', { maxRows: 1 }), failed)
@@ -160,7 +163,7 @@ describe('an operator action', () => {
     expect(ids([...first, ...(await drain(rig, 'b'))])).toEqual(eventIds)
   })
 
-  describe('a reroute without a source', () => {
+  describe('a reroute without a destination filter', () => {
     beforeEach(() => rig.configure(['a', 'b', 'c'], [{ eventType: 'Both', to: ['a', 'b'] }]))
 
     test.each([
@@ -168,7 +171,7 @@ describe('an operator action', () => {
       ['another reroute', 'to one of its sources'],
       ['a new route', 'to a new source'],
       ['a new route', 'to one of its sources'],
-    ])('keeps a key in order if %s has moved an event %s while it waited', async (mover, where) => {
+    ])('preserves order if %s moves an event %s while this reroute is waiting for a lock', async (mover, where) => {
       const origin = mover === 'a new route' ? {} : { destination: 'a' }
       const eventIds: string[] = []
       for (const type of ['Stays', 'Moved', 'Stays']) {
@@ -194,13 +197,13 @@ describe('an operator action', () => {
       expect([...first, ...ids(await drain(rig, 'c'))].filter((id) => eventIds.includes(id))).toEqual(eventIds)
     })
 
-    test('moves the rest of a key if its first event was concurrently delivered to one destination', async () => {
+    test("moves a key's remaining events if the first is concurrently delivered to one destination", async () => {
       await write('Both', 'k', 2)
       const deliver = async () => a.settle('a', await a.claim('a', { maxRows: 1 }), delivered)
       expect(await actAfter(deliver, 'reroute', { to: 'c' })).toBe(3)
     })
 
-    test("moves a key's matching events even if they're also queued elsewhere without matching", async () => {
+    test('moves events that match the time filter at only one of their two destinations', async () => {
       await write('Both', 'k', 2)
       await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(86_400_000)} WHERE destination = 'a'`)
       expect(await rig.act('reroute', { untilMs: Date.now() - 3_600_000, to: 'c' })).toBe(2)
@@ -214,7 +217,7 @@ describe('an operator action', () => {
       expect(await actAfter(deliver, 'reroute', { status: 'pending', to: 'c' })).toBe(4)
     })
 
-    test("fills each batch even if the limit splits an event's destinations", async () => {
+    test("fills each batch even if maxRows splits one event's destinations across batches", async () => {
       await rig.configure(['a', 'b', 'c', 'd', 'e'], [{ eventType: 'All', to: ['a', 'b', 'd', 'e'] }])
       // The order of rows that share a seq can depend on the events' random ids.
       for (let round = 0; round < 8; round++) {
@@ -226,7 +229,7 @@ describe('an operator action', () => {
     })
   })
 
-  test('does not wait for an action on another queue', async () => {
+  test('send does not wait for an uncommitted send at another destination', async () => {
     await write('A', null, 1, { inMs: 60_000 })
     await write('B', null, 1, { inMs: 60_000 })
 
@@ -237,7 +240,7 @@ describe('an operator action', () => {
     await a.query('COMMIT')
   })
 
-  test('does not deadlock with an action in the opposite direction', async () => {
+  test('two reroutes in opposite directions do not deadlock', async () => {
     for (let round = 0; round < 20; round++) {
       await write('A', null, 5)
       await write('B', null, 5)
@@ -251,7 +254,7 @@ describe('an operator action', () => {
     }
   })
 
-  test('does not deadlock with a claim that routes the same key to the same destination', async () => {
+  test('reroute does not deadlock with a claim that routes the same key to the same destination', async () => {
     await write('A')
     await write('B', 'k', 1, { destination: 'misspelled' })
     await rig.configure(['a', 'b'], [])
@@ -285,7 +288,7 @@ describe('replay and cleanup', () => {
     return eventIds
   }
 
-  test('a replay keeps the order of a key, though its events were settled together', async () => {
+  test("a replay preserves the order of a key's events that were delivered in the same batch", async () => {
     const eventIds = await createOldDeliveries()
     expect(await replay(a, { to: 'b' })).toBe(30)
     expect(ids(await drain(rig, 'b'))).toEqual(eventIds)
@@ -346,7 +349,7 @@ describe('replay and cleanup', () => {
   })
 })
 
-test('the slower of two repairs does not requeue an event that the other repaired and a relay delivered', async () => {
+test('the slower of two concurrent doctor --repair runs does not requeue the same lost events', async () => {
   await write('A', null, 2)
   await query('DELETE FROM outbox.queue') // Simulate events written without the trigger.
   const repair = (session: Session) =>

@@ -49,7 +49,7 @@ test('a second writer of a key continues after the first one rolls back', async 
   expect(ids(await drain(rig))).toEqual(written)
 })
 
-test('a rollback to a savepoint keeps the order', async () => {
+test("a key's events are delivered in commit order after a writer rolls back to a savepoint", async () => {
   await a.query('BEGIN')
   await a.query('SAVEPOINT s')
   await a.write('A', 'k')
@@ -82,22 +82,25 @@ test('when two writers lock two keys in opposite order, one gets a deadlock erro
   expect(await drain(rig)).toHaveLength(2)
 })
 
-test.runIf(rig.engine === 'postgres')('5,000 keys in each of four statements at once do not deadlock', async () => {
-  // On a busy machine, one of these statements can take longer than the 5 s that the next one would wait.
-  await rig.query('ALTER FUNCTION outbox.enqueue SET lock_timeout = 0')
-  onTestFinished(() => rig.reset(['a'], routes))
-  const sql = (keys: string) =>
-    `INSERT INTO outbox.events (event_type, payload, ordering_key) SELECT 'A', '1', 'k' || i FROM ${keys} i`
+test.runIf(rig.engine === 'postgres')(
+  'four concurrent inserts of the same 5,000 ordering keys in different orders do not deadlock',
+  async () => {
+    // On a busy machine, one of these statements can take longer than the 5 s that the next one would wait.
+    await rig.query('ALTER FUNCTION outbox.enqueue SET lock_timeout = 0')
+    onTestFinished(() => rig.reset(['a'], routes))
+    const sql = (keys: string) =>
+      `INSERT INTO outbox.events (event_type, payload, ordering_key) SELECT 'A', '1', 'k' || i FROM ${keys} i`
 
-  await a.query('BEGIN')
-  await a.query(sql('generate_series(1, 5000)'))
-  const otherWrites = [b, c, d].map((session) => sqlStateOf(session.query(sql('generate_series(5000, 1, -1)'))))
-  await waitsForLock(rig, b)
-  await a.query('COMMIT')
+    await a.query('BEGIN')
+    await a.query(sql('generate_series(1, 5000)'))
+    const otherWrites = [b, c, d].map((session) => sqlStateOf(session.query(sql('generate_series(5000, 1, -1)'))))
+    await waitsForLock(rig, b)
+    await a.query('COMMIT')
 
-  expect(await Promise.all(otherWrites)).toEqual(['ok', 'ok', 'ok'])
-  expect(await rig.query('SELECT count(*)::int AS events FROM outbox.queue')).toEqual([{ events: 20_000 }])
-})
+    expect(await Promise.all(otherWrites)).toEqual(['ok', 'ok', 'ok'])
+    expect(await rig.query('SELECT count(*)::int AS events FROM outbox.queue')).toEqual([{ events: 20_000 }])
+  },
+)
 
 test('a writer times out after waiting 5 s for a key without blocking other keys', async () => {
   if (rig.engine === 'mysql') {
