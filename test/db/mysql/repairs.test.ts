@@ -24,7 +24,7 @@ describe("the queue's AUTO_INCREMENT counter", () => {
     )
   }
 
-  test('is raised even if the index that the check uses is missing', async () => {
+  test('is restored by a migration even if the receipts_at index is missing', async () => {
     const before = await deliverOne()
     await rig.query('ALTER TABLE outbox.receipts DROP INDEX receipts_at')
     await rig.query('ALTER TABLE outbox.queue AUTO_INCREMENT = 1')
@@ -34,25 +34,28 @@ describe("the queue's AUTO_INCREMENT counter", () => {
     expect(await deliverOne()).toBeGreaterThan(before)
   })
 
-  test.each(['TRADITIONAL', 'ANSI'])('is raised once after a restore has reset it, in SQL mode %s', async (mode) => {
-    const [original] = await rig.query<{ mode: string }>('SELECT @@GLOBAL.sql_mode AS mode')
-    onTestFinished(async () => {
-      await rig.query('SET GLOBAL sql_mode = $1', [original!.mode])
-    })
-    await rig.query('SET GLOBAL sql_mode = $1', [mode])
-    const before = await deliverOne()
-    await cacheCounter()
-    await rig.query('ALTER TABLE outbox.queue AUTO_INCREMENT = 1')
+  test.each(['TRADITIONAL', 'ANSI'])(
+    'is restored by only the first migration after a reset, in SQL mode %s',
+    async (mode) => {
+      const [original] = await rig.query<{ mode: string }>('SELECT @@GLOBAL.sql_mode AS mode')
+      onTestFinished(async () => {
+        await rig.query('SET GLOBAL sql_mode = $1', [original!.mode])
+      })
+      await rig.query('SET GLOBAL sql_mode = $1', [mode])
+      const before = await deliverOne()
+      await cacheCounter()
+      await rig.query('ALTER TABLE outbox.queue AUTO_INCREMENT = 1')
 
-    expect((await inspectSchema(newContext())).repairable).toEqual([
-      'the AUTO_INCREMENT counter of queue must be restored',
-    ])
-    expect(await migrateAndListRestored()).toEqual(['the AUTO_INCREMENT counter of queue'])
-    expect(await migrateAndListRestored()).toBeUndefined()
-    expect(await deliverOne()).toBeGreaterThan(before)
-  })
+      expect((await inspectSchema(newContext())).repairable).toEqual([
+        'the AUTO_INCREMENT counter of queue must be restored',
+      ])
+      expect(await migrateAndListRestored()).toEqual(['the AUTO_INCREMENT counter of queue'])
+      expect(await migrateAndListRestored()).toBeUndefined()
+      expect(await deliverOne()).toBeGreaterThan(before)
+    },
+  )
 
-  test('is not altered in a healthy outbox that delivers an event between any two statements', async () => {
+  test("isn't mistaken for a reset counter if events are delivered during a migration", async () => {
     await cacheCounter()
     const context = newContext()
 
@@ -76,7 +79,7 @@ test.each([
   ['the backlog view has changed', "UPDATE outbox.migrations SET checksum = '' WHERE name LIKE '%backlog.sql'"],
   ['the backlog view is missing', 'DROP VIEW outbox.backlog'],
   ['only the grants have changed', "UPDATE outbox.migrations SET checksum = '' WHERE name LIKE '%rights.sql'"],
-])('a migration rebuilds the indexes that a view forces when %s', async (_, change) => {
+])("a migration rebuilds the backlog view's missing indexes when %s", async (_, change) => {
   const indexes = ['queue_age', 'queue_failed', 'queue_next']
   await rig.query(change)
   await rig.query(`ALTER TABLE outbox.queue ${indexes.map((name) => `DROP INDEX ${name}`).join(', ')}`)

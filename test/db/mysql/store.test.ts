@@ -55,7 +55,7 @@ describeOutboxStore('MySQL through the Data API', {
   letTimePass,
 })
 
-test('an event whose row was deleted manually is claimed without a type, so that the relay fails it', async () => {
+test('an event whose row was deleted manually is claimed with a null type and payload', async () => {
   await empty()
   await write([newEvent()])
   await api.query(`DELETE FROM ${schema}.events`)
@@ -63,7 +63,7 @@ test('an event whose row was deleted manually is claimed without a type, so that
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
 })
 
-test('a handler checks at startup whether it may run on this outbox', async () => {
+test('the startup schema check passes only if the schema exists and the user can read it', async () => {
   const expectation = { relayVersion: '0.6.0-dev', installation: 'orders', schema }
   expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.6.0', installation: null })
   expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })
@@ -80,7 +80,7 @@ test('a handler checks at startup whether it may run on this outbox', async () =
   })
 })
 
-test('the cleanup role may prune lock rows', async () => {
+test('a user with only outbox_cleanup can delete unused writer_locks rows', async () => {
   await empty()
   await write([{ ...newEvent(), orderingKey: 'k', idempotencyKey: 'i' }])
   await api.query(`DELETE FROM ${schema}.events`)

@@ -27,7 +27,7 @@ async function expectWriteRejected(): Promise<void> {
   expect(await asRoot.query(`SELECT id FROM outbox.events WHERE ordering_key = 'refused'`)).toEqual([])
 }
 
-test('a write on a connection that has written before takes one statement', async () => {
+test('write() sends only one statement on a connection that has written events before', async () => {
   await tx.commit()
   await tx.beginTransaction()
   const query = vi.spyOn(tx, 'query')

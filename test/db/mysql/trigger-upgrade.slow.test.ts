@@ -31,7 +31,7 @@ beforeEach(async () => {
 })
 afterEach(() => a.query('ROLLBACK'))
 
-test('after each step of the upgrade, a key stays in order and other keys do not wait', async () => {
+test('each step of the trigger upgrade preserves order per key without blocking other keys', async () => {
   for (const step of steps) {
     await rig.query(step)
 

@@ -16,7 +16,7 @@ afterEach(async () => {
   }
 })
 
-test("a rollback to a savepoint doesn't block other writers under READ COMMITTED", async () => {
+test("rolling a write back to a savepoint doesn't block other keys under READ COMMITTED", async () => {
   await a.query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED')
   await a.query('BEGIN')
   await a.write('A')

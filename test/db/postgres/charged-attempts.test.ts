@@ -35,7 +35,7 @@ const rejections: readonly (readonly [string, Script])[] = [
 ]
 
 describe.each(rejections)('an event that its destination always rejects (%s)', (_, script) => {
-  it('eventually fails while others are accepted', async () => {
+  it('is marked as failed after maxAttempts if other events are being accepted', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')
@@ -53,7 +53,7 @@ describe.each(rejections)('an event that its destination always rejects (%s)', (
     expect(await rig.status(`event_type = 'Good' AND status <> 'delivered'`)).toEqual([])
   })
 
-  it('stays pending while no other event is accepted, however often it is attempted', async () => {
+  it('stays pending without using up attempts if no other event is being accepted', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')

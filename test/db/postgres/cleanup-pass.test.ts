@@ -102,7 +102,7 @@ describe('cleanup', () => {
     expect(telemetry.sum('CleanupBehind')).toBe(1)
   })
 
-  it('shares the work with a concurrent cleanup', async () => {
+  it('deletes each expired event once if two runs are concurrent', async () => {
     await seedEvents()
     const results = await Promise.all([runCleanup({ maxRows: 2 }), runCleanup({ maxRows: 2 })])
     expect(results[0].totals.deleted + results[1].totals.deleted).toBe(25)

@@ -25,7 +25,7 @@ describe("the local Data API's validation", () => {
     })
   })
 
-  it('rejects a request without a required member', async () => {
+  it('rejects a request without the required sql field', async () => {
     const response = await request('/Execute', {
       body: JSON.stringify({ resourceArn: api.resourceArn, secretArn: api.secretArn }),
     })
@@ -59,7 +59,7 @@ describe("the local Data API's validation", () => {
   })
 })
 
-describe('an SQL error', () => {
+describe('an SQL error from the local Data API', () => {
   it('keeps the text and SQLSTATE that a function raised', async () => {
     const raise = `DO $$ BEGIN RAISE EXCEPTION 'too late' USING ERRCODE = 'OB001', HINT = 'claim again'; END $$`
     expect((await failure(execute(raise))).message).toBe('ERROR: too late; Hint: claim again; SQLState: OB001')
@@ -78,8 +78,8 @@ describe('an SQL error', () => {
   })
 })
 
-describe('secrets', () => {
-  it('log in as different users, with their own privileges', async () => {
+describe("the local Data API's authentication", () => {
+  it("runs a statement with the privileges of the secret's database user", async () => {
     await api.db.query('CREATE ROLE data_api_reader LOGIN')
     const secretArn = api.secretFor('data_api_reader')
 

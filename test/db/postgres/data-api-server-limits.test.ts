@@ -62,7 +62,7 @@ describe("the local Data API's size limits", () => {
     expect(await api.db.query('SELECT n FROM effects')).toEqual([{ n: 2 }])
   })
 
-  it('a request is rejected without effect only if it exceeds 4 MiB', async () => {
+  it('a request is rejected only if it exceeds 4 MiB', async () => {
     const parameters = [parameter('p', { stringValue: 'x'.repeat(4 * MIB - 2_000) })]
     await execute('INSERT INTO effects SELECT length(:p)', { parameters })
     const larger = [parameter('p', { stringValue: 'x'.repeat(4 * MIB) })]
@@ -142,7 +142,7 @@ describe("the local Data API's statement timeout", () => {
     await expect.poll(() => api.db.query('SELECT n FROM slow')).toEqual([{ n: 2 }])
   })
 
-  it('applies the timeout to the whole batch', async () => {
+  it('applies to a whole batch instead of each statement', async () => {
     // Each statement is within the limit. Use many because a cancellation can arrive after its statement has finished.
     const parameterSets = Array.from({ length: 200 }, () => [parameter('s', { doubleValue: 0.25 })])
     expect(await failure(quickClient.batch('SELECT pg_sleep(:s)', { parameterSets }))).toMatchObject(TIMEOUT)
@@ -155,7 +155,7 @@ describe("the local Data API's statement timeout", () => {
     await rollback(transactionId)
   })
 
-  it('keeps the transaction busy until a continuing statement finishes', async () => {
+  it('leaves the transaction busy until a statement with continueAfterTimeout finishes', async () => {
     const transactionId = await begin()
     const sql = insertWhenReleased(3)
     expect(await timeOut(execute(sql, { transactionId, continueAfterTimeout: true }))).toMatchObject(TIMEOUT)

@@ -40,7 +40,7 @@ async function select(secretArn: string, from = dataApi, inDatabase = database) 
   }
 }
 
-describe('the Data API with an external Secrets Manager', () => {
+describe('the local Data API with an external Secrets Manager', () => {
   it('logs in as the user that the secret names', async () => {
     const arn = secrets.create('owner', '{"username":"postgres","password":"any","engine":"postgres"}')
     expect(await select(arn)).toMatchObject({ records: [[{ stringValue: 'postgres' }]] })
@@ -89,14 +89,14 @@ describe('the Data API with an external Secrets Manager', () => {
     }
   })
 
-  it('rejects an endpoint that is not a URL with a one-line error', () => {
+  it("rejects a secretsEndpoint that isn't a URL", () => {
     expect(() => createRemoteSecrets('localhost:4600')).toThrow(
       'secretsEndpoint is "localhost:4600", but must be a URL',
     )
   })
 })
 
-it("reuses an idle connection when the user's connection limit is reached", async () => {
+it("the local Data API reuses an idle connection when the user's connection limit is reached", async () => {
   const db = await freshDatabase('connection_limit')
   const { hostname: host, port } = new URL(db.url())
   const backend = createPostgresBackend({ host, port: Number(port) })

@@ -54,7 +54,7 @@ describe('a local Data API transaction', () => {
     }
   })
 
-  it('survives a call that never reached the database', async () => {
+  it('remains usable after a statement is rejected for a missing parameter', async () => {
     const transactionId = await begin()
     await failure(execute('SELECT :missing', { transactionId }))
 
@@ -127,10 +127,10 @@ describe('a local Data API transaction', () => {
   })
 })
 
-describe('an idle transaction', () => {
+describe('an idle local Data API transaction', () => {
   const idleTimers = holdTimers(300)
 
-  it('is rolled back and can no longer be committed', async () => {
+  it('is rolled back when the idle timeout expires', async () => {
     await shortIdleClient.execute('CREATE TABLE entries (n int)')
     const transactionId = await shortIdleClient.begin()
     await shortIdleClient.execute('INSERT INTO entries VALUES (1)', { transactionId })

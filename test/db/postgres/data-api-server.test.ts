@@ -50,10 +50,13 @@ describe('parameter types of the local Data API', () => {
     expect(await value('SELECT count(*) FROM typed')).toEqual({ longValue: 3 })
   })
 
-  it.each(['at', 'body', 'number'])('a string is not converted to the type of the "%s" column', async (column) => {
-    const parameters = [parameter('p', { stringValue: '1' })]
-    expect(await getSqlState(execute(`INSERT INTO typed (${column}) VALUES (:p)`, { parameters }))).toBe('42804')
-  })
+  it.each(['at', 'body', 'number'])(
+    'a string isn\'t implicitly cast when it\'s inserted into the non-text column "%s"',
+    async (column) => {
+      const parameters = [parameter('p', { stringValue: '1' })]
+      expect(await getSqlState(execute(`INSERT INTO typed (${column}) VALUES (:p)`, { parameters }))).toBe('42804')
+    },
+  )
 
   it('null takes the type that its context requires', async () => {
     const parameters = [parameter('p', { isNull: true })]
@@ -63,7 +66,7 @@ describe('parameter types of the local Data API', () => {
     expect(await value('SELECT CAST(:p AS uuid)', { parameters })).toEqual({ isNull: true })
   })
 
-  it('an int8 arrives with all its digits', async () => {
+  it('a 64-bit longValue keeps all its digits', async () => {
     const parameters = [parameter('p', { longValue: 9007199254740991 })]
     expect(await value('SELECT (:p * 1024)::text', { parameters })).toEqual({ stringValue: '9223372036854774784' })
 
@@ -76,13 +79,16 @@ describe('parameter types of the local Data API', () => {
     expect(await response.text()).toContain('"longValue":9223372036854775807')
   })
 
-  it.each(['2026-11-29T10:00:00', '2026-11-29 10:00:00Z'])('the timestamp %s is rejected', async (text) => {
-    const parameters = [parameter('p', { stringValue: text }, 'TIMESTAMP')]
-    expect(await failure(execute('SELECT :p', { parameters }))).toMatchObject({
-      name: 'DatabaseErrorException',
-      status: 400,
-    })
-  })
+  it.each(['2026-11-29T10:00:00', '2026-11-29 10:00:00Z'])(
+    'the TIMESTAMP type hint rejects the format of %s',
+    async (text) => {
+      const parameters = [parameter('p', { stringValue: text }, 'TIMESTAMP')]
+      expect(await failure(execute('SELECT :p', { parameters }))).toMatchObject({
+        name: 'DatabaseErrorException',
+        status: 400,
+      })
+    },
+  )
 
   it('a parameter that appears twice is bound twice, possibly with different types', async () => {
     const parameters = [parameter('p', { stringValue: '7' })]
@@ -97,7 +103,7 @@ describe('parameter types of the local Data API', () => {
     expect(await value(sql)).toEqual({ stringValue: "12:30it's :a :b  $$ :c " })
   })
 
-  it("a driver's native placeholder is an error, because nothing is bound to it", async () => {
+  it('a PostgreSQL-style positional placeholder is rejected', async () => {
     const parameters = [parameter('p', { longValue: 1 })]
     expect(await getSqlState(execute('SELECT $1::bigint, :p', { parameters }))).toBe('42P02')
   })
@@ -125,7 +131,7 @@ describe('statements of the local Data API', () => {
     expect(await value(`SELECT three() + four() /* ; */ WHERE ';' = ';' -- ;`)).toEqual({ longValue: 7 })
   })
 
-  it('no query plan survives a call', async () => {
+  it("query plans aren't cached between calls", async () => {
     // The planner evaluates immutable functions, so the sequence counts the plans.
     await api.db.query(`CREATE SEQUENCE plans;
       CREATE FUNCTION count_plan() RETURNS bigint IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN nextval('plans'); END $$;
@@ -174,8 +180,8 @@ describe('statements of the local Data API', () => {
   })
 })
 
-describe('results of the local Data API', () => {
-  it('use the field that matches the column type', async () => {
+describe('the local Data API', () => {
+  it('returns each value in the field that matches its column type', async () => {
     const sql = `SELECT true, 1::int2, 2::int4, 3::int8, 1.5::float4, 2.5::float8, 12.50::numeric, 'x'::text, 'y'::varchar, 'z'::char(3),
       '${ID}'::uuid, '{"b":1, "a":2}'::json, '{"b":1, "a":2}'::jsonb, '2026-11-29'::date, '10:00:01'::time, '\\x00ff'::bytea, NULL,
       ARRAY[1,2], ARRAY['a b','c,"d"'], ARRAY[true], ARRAY[]::text[]`
@@ -202,26 +208,26 @@ describe('results of the local Data API', () => {
     ])
   })
 
-  it('show a timestamp with time zone in UTC and without a zone', async () => {
+  it('returns a timestamptz in UTC without an offset', async () => {
     const sql = `SELECT '2024-03-10 06:49:00.120-05'::timestamptz, '2024-03-10 06:49:00'::timestamp`
     expect((await execute(sql)).records).toEqual([
       [{ stringValue: '2024-03-10 11:49:00.120' }, { stringValue: '2024-03-10 06:49:00' }],
     ])
   })
 
-  it('return integers as text if asked', async () => {
+  it('returns integers as strings if longReturnType is STRING', async () => {
     const resultSetOptions = { longReturnType: 'STRING' } as const
     const { records } = await execute('SELECT 9007199254740993, 1::int2, 2::int4', { resultSetOptions })
     expect(records).toEqual([[{ stringValue: '9007199254740993' }, { stringValue: '1' }, { stringValue: '2' }]])
   })
 
-  it('preserve spaces and escapes inside JSON strings', async () => {
+  it('preserves spaces and escapes inside the strings of a JSON result', async () => {
     expect(await value(String.raw`SELECT '{ "a b": "c \" d\\", "e": 1 }'::json`)).toEqual({
       stringValue: String.raw`{"a b":"c \" d\\","e":1}`,
     })
   })
 
-  it('carry enums as text', async () => {
+  it('returns enums as strings', async () => {
     await execute(`CREATE TYPE mood AS ENUM ('calm', 'loud')`)
     expect(await value(`SELECT 'calm'::mood`)).toEqual({ stringValue: 'calm' })
   })
@@ -236,7 +242,7 @@ describe('results of the local Data API', () => {
     'ROW(1, 2)',
     `ARRAY['${ID}'::uuid]`,
     'pg_sleep(0)',
-  ])('are rejected if they have an unsupported type, as in SELECT %s', async (expression) => {
+  ])('rejects the unsupported result type of SELECT %s', async (expression) => {
     expect(await failure(execute(`SELECT ${expression}`))).toMatchObject({
       name: 'UnsupportedResultException',
       status: 400,
@@ -244,7 +250,7 @@ describe('results of the local Data API', () => {
     })
   })
 
-  it('describe their columns only if asked', async () => {
+  it('returns columnMetadata only if includeResultMetadata is set', async () => {
     await execute('CREATE TABLE described (id int PRIMARY KEY, big bigint, note text)')
     expect((await execute('SELECT * FROM described')).columnMetadata).toBeUndefined()
 
@@ -259,7 +265,7 @@ describe('results of the local Data API', () => {
     ])
   })
 
-  it('are formatted as JSON without metadata on request', async () => {
+  it('returns formattedRecords instead of records and metadata if formatRecordsAs is JSON', async () => {
     const formatRecordsAs = 'JSON'
     const selected = await execute(
       `SELECT 9007199254740993 AS big, 'a"b' AS text, NULL AS nothing, ARRAY[1,2] AS list`,
@@ -275,6 +281,6 @@ describe('results of the local Data API', () => {
   })
 })
 
-it('a batch with a trailing semicolon is rejected', async () => {
+it('the local Data API rejects a batch statement with a trailing semicolon', async () => {
   expect((await failure(batch('SELECT 1; '))).name).toBe('ValidationException')
 })

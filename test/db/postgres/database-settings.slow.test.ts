@@ -145,7 +145,7 @@ test.each(
 })
 
 test.each(['repeatable read', 'serializable'])(
-  'actions work but the relay reports a fix if the default isolation level is %s',
+  'a default isolation level of %s is accepted by discard but rejected by the relay',
   async (level) => {
     const site = await createSite([`default_transaction_isolation = '${level}'`])
     const session = await install(site)
@@ -219,7 +219,7 @@ test('doctor passes in a read-only session', async () => {
   expect(text).toContain('transaction_read_only is on')
 })
 
-test('migration and relay reject a read-only default', async () => {
+test('the migration and relay suggest ALTER ROLE if default_transaction_read_only is on', async () => {
   const site = await createSite(['default_transaction_read_only = on'])
   const fix = 'ALTER ROLE postgres SET default_transaction_read_only = off'
   await expect(install(site)).rejects.toThrow(fix)
@@ -230,7 +230,7 @@ test('migration and relay reject a read-only default', async () => {
   await expect(beginPass(await site.open())).rejects.toThrow(fix)
 })
 
-test('an idle claim returns before a statement or transaction timeout', async () => {
+test('a claim that is waiting for events returns before statement_timeout or transaction_timeout expires', async () => {
   const session = await install(await createSite())
   const timeouts = await session.query<{ name: string }>(
     `SELECT name FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout')`,
@@ -241,8 +241,8 @@ test('an idle claim returns before a statement or transaction timeout', async ()
   }
 })
 
-describe('in the replica role', () => {
-  test("new events are queued while restored events aren't", async () => {
+describe('with session_replication_role set to replica', () => {
+  test("new events are queued but events restored from a dump aren't", async () => {
     const session = await install(await createSite(['session_replication_role = replica']))
     const copy = (columns: string, line: string): Promise<unknown> =>
       session.query(`-- Data\nCOPY outbox.events (${columns}) FROM PROGRAM 'echo ${line}' (FORMAT csv)`)

@@ -13,7 +13,7 @@ const rig = await startDebeziumRig((await freshDatabase('debezium')).url())
 await handOverContract(rig)
 topicContract(rig)
 
-it('reports a replication slot that is missing or lagging', async () => {
+it('doctor reports a Debezium replication slot that is missing or lagging', async () => {
   await rig.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
   expect(await readMetrics(rig.database, 'outbox', 'shop')).toContain(
     'outbox_replication_slot_down{installation="shop"} 1',
@@ -29,7 +29,7 @@ it('reports a replication slot that is missing or lagging', async () => {
   expect(check({ replicationSlot: { name: 's', state: 'active', lagBytes: 2 ** 20 } })?.ok).toBe(true)
 })
 
-it('reports a slot as down while its publication does not list the feed', async () => {
+it('a replication slot is reported as unpublished if its publication omits debezium_feed data', async () => {
   await rig.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
   const { name } = (await rig.store.replicationSlot())!
   const session = await rig.openSession()
@@ -63,7 +63,7 @@ it('reports a slot as down while its publication does not list the feed', async 
   await session.query(`SELECT pg_drop_replication_slot('${name}')`)
 })
 
-it('reports an unlogged feed instead of handing over events', async () => {
+it("events aren't passed to Debezium if the debezium_feed table is UNLOGGED", async () => {
   await rig.deploy({ unlogged: { type: 'debezium', topic: 'orders' } })
   await rig.query('ALTER TABLE outbox.debezium_feed SET UNLOGGED')
   await rig.write('Made')
@@ -75,7 +75,7 @@ it('reports an unlogged feed instead of handing over events', async () => {
   expect(await rig.store.logProblems()).toEqual([])
 })
 
-it("doesn't check for a replication slot without a Debezium destination", async () => {
+it("the monitor doesn't check for a replication slot without a Debezium destination", async () => {
   await rig.configure(['queue'], [])
   const store = { ...rig.store, replicationSlot: vi.fn(() => rig.store.replicationSlot()) }
   const monitor = createMonitor({ store, settings: { installation: 'shop' }, telemetry: new RecordingTelemetry() })

@@ -25,7 +25,7 @@ const read = async () => {
   return { ledger, broken: listViolatedGuarantees(ledger), text: formatLedger(ledger) }
 }
 
-it("the demo's ledger detects each kind of violation", async () => {
+it("the demo's report detects undelivered, lost, out-of-order and rolled-back orders", async () => {
   expect((await read()).broken).toEqual(['no orders were written'])
 
   // Order 3 belongs to another customer. Order 1 arrives twice, which is allowed and doesn't count as out of order.

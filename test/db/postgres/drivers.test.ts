@@ -65,28 +65,25 @@ const pgDriver = (driverPool: pg.Pool): DriverUnderTest<pg.ClientBase> => ({
 })
 describeDriver('pg', server.db, pgDriver(pool), { rowOptions: buildDriverVariants(changedPools, pgDriver) })
 
-test('an inbox without a database is rejected immediately', () => {
+test("createInbox throws if it's passed a pool instead of { database }", () => {
   expect(() => onPg.createInbox(pool as unknown as onPg.InboxOptions<pg.Pool>)).toThrow('createInbox({ database })')
 })
 
 test.for([
   ['pg', () => onPg.createInbox({ database: pool })],
   ['Drizzle', () => drizzleDriver(drizzle(pool)).createInbox()],
-] as const)(
-  '%s: a connection that breaks while an event is handled fails that event, not the process',
-  async ([, create]) => {
-    const acquired = once(pool, 'acquire')
-    const handled = create().handle('broken', async () => {
-      const [client] = (await acquired) as [pg.PoolClient]
-      const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
-      const ended = new Promise((resolve) => client.once('end', resolve))
-      await server.db.query(`SELECT pg_terminate_backend(${rows[0]?.pid})`)
-      await ended
-    })
+] as const)('%s: inbox.handle rejects without crashing the process if its connection breaks', async ([, create]) => {
+  const acquired = once(pool, 'acquire')
+  const handled = create().handle('broken', async () => {
+    const [client] = (await acquired) as [pg.PoolClient]
+    const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
+    const ended = new Promise((resolve) => client.once('end', resolve))
+    await server.db.query(`SELECT pg_terminate_backend(${rows[0]?.pid})`)
+    await ended
+  })
 
-    await expect(handled).rejects.toBeInstanceOf(Error)
-  },
-)
+  await expect(handled).rejects.toBeInstanceOf(Error)
+})
 
 test("Drizzle: a handler that throws doesn't close the caller's connection", async () => {
   const client = await pool.connect()
@@ -100,19 +97,22 @@ test("Drizzle: a handler that throws doesn't close the caller's connection", asy
   await drizzle(client).transaction((tx) => fail(drizzleDriver({ transaction: (work) => tx.transaction(work) })))
 })
 
-test.for(['pg', 'Drizzle'])("%s: a handler that throws leaves a test's transaction open", async (library) => {
-  const driverPool = new pg.Pool({ connectionString: url, max: 1 })
-  onTestFinished(() => driverPool.end())
-  const client = await driverPool.connect()
-  await beginTestTransaction(client)
-  client.release()
-  const orders =
-    library === 'pg'
-      ? failAndRedeliver(pgDriver(driverPool), client)
-      : failAndRedeliver(drizzleDriver(drizzle(driverPool)), client)
+test.for(['pg', 'Drizzle'])(
+  '%s: an inbox handler that throws leaves the enclosing test transaction open',
+  async (library) => {
+    const driverPool = new pg.Pool({ connectionString: url, max: 1 })
+    onTestFinished(() => driverPool.end())
+    const client = await driverPool.connect()
+    await beginTestTransaction(client)
+    client.release()
+    const orders =
+      library === 'pg'
+        ? failAndRedeliver(pgDriver(driverPool), client)
+        : failAndRedeliver(drizzleDriver(drizzle(driverPool)), client)
 
-  expect(await orders).toEqual([101, 102])
-})
+    expect(await orders).toEqual([101, 102])
+  },
+)
 
 const createWrappedDriver = (query: (client: pg.ClientBase, text: string, values: unknown[]) => Promise<unknown>) =>
   queryDriver(pgDriver(pool), [], (tx) => ({ query: (text, values) => query(tx as pg.ClientBase, text, values) }))

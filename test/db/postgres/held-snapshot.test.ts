@@ -12,7 +12,7 @@ afterEach(async () => {
   await emptyOutbox(relay)
 })
 
-test('under a held snapshot, a claim reads dead rows only for the keys that it claims', async () => {
+test('during a long-running transaction, a claim that spans fewer keys reads fewer pages', async () => {
   const keys = { key: `'key-' || i % 200` }
   const measureClaimPages = async (pending: number) => {
     await relay.query('DELETE FROM outbox.queue; DELETE FROM outbox.leases')
@@ -34,7 +34,7 @@ test('under a held snapshot, a claim reads dead rows only for the keys that it c
   expect(runsOfFewKeys).toBeLessThan(oneOfEachKey / 2)
 })
 
-test("a claim doesn't rescan a held snapshot's dead rows for each event", async () => {
+test("during a long-running transaction, a claim doesn't rescan the dead rows for each event", async () => {
   const deadRows = 4000
   const measureClaimPages = async () => {
     await add(relay, 200)

@@ -42,11 +42,11 @@ const getOperatorRole = (schema: string) => `outbox_operator.${api.database}.${s
 const buildReadGrants = (...roles: string[]) =>
   roles.flatMap((role) => [`${role} SELECT inbox`, `${role} SELECT inbox_events`]).sort()
 
-describe.each(Object.entries(installers))('%s lets operators read the inbox', (_, install) => {
+describe.each(Object.entries(installers))('installing an inbox using %s', (_, install) => {
   test.each([
     ['inbox', 'outbox'],
     ['outbox', 'inbox'],
-  ] as const)('if the %s is installed before the %s', async (first, second) => {
+  ] as const)('grants operators read access if the %s is installed before the %s', async (first, second) => {
     const schema = emptySchema()
     await install[first](schema)
     expect(await listPrivileges(schema)).toEqual([])
@@ -55,7 +55,7 @@ describe.each(Object.entries(installers))('%s lets operators read the inbox', (_
     expect(await listPrivileges(schema)).toEqual(buildReadGrants('outbox_operator', getOperatorRole(schema)))
   })
 
-  test('only through the outbox-specific role if the shared roles are disabled', async () => {
+  test('grants read access only to the outbox-specific operator role if shared roles are disabled', async () => {
     const schema = await installed()
     await install.inbox(schema)
     await query(`UPDATE ${schema}.meta SET shared_roles = FALSE`)
@@ -67,7 +67,7 @@ describe.each(Object.entries(installers))('%s lets operators read the inbox', (_
     expect(await listPrivileges(schema)).toEqual(buildReadGrants(getOperatorRole(schema)))
   })
 
-  test("only after the inbox's owner reruns it if the outbox has a different owner", async () => {
+  test('requires a second run to grant operators read access if another user installs the outbox later', async () => {
     const schema = emptySchema()
     await runAs(owner, `CREATE SCHEMA ${schema}; GRANT USAGE, CREATE ON SCHEMA ${schema} TO ${consumer}`)
     await query(`GRANT CREATE ON DATABASE ${api.database} TO ${consumer}`)
@@ -93,7 +93,7 @@ test("the outbox's upgrade script lets operators read an inbox that an earlier r
   expect(await listPrivileges(schema)).toEqual(buildReadGrants('outbox_operator', getOperatorRole(schema)))
 })
 
-test("an inbox in a consumer's schema isn't shared even if that schema has a receipts table", async () => {
+test("no privileges are granted on an inbox in a consumer's schema that has an unrelated receipts table", async () => {
   const schema = emptySchema()
   await query(
     `CREATE SCHEMA ${schema}; CREATE TABLE ${schema}.receipts (); GRANT SELECT ON ${schema}.receipts TO PUBLIC`,
@@ -103,7 +103,7 @@ test("an inbox in a consumer's schema isn't shared even if that schema has a rec
   expect(await listPrivileges(schema)).toEqual([])
 })
 
-test("an unrelated table named inbox in the outbox's schema isn't shared", async () => {
+test("no privileges are granted on an unrelated table named inbox in the outbox's schema", async () => {
   const schema = await installed()
   await query(`CREATE TABLE ${schema}.inbox (event_id text PRIMARY KEY, body text)`)
   await migrate(api.databaseAs(), within(schema))

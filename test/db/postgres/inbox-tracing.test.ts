@@ -38,7 +38,7 @@ const buildRecord = (body: unknown, attributes: Readonly<Record<string, string>>
   ),
 })
 
-it('every way of consuming runs the handler in a child of the span that wrote the event', async () => {
+it('each inbox entry point runs the handler in a child of the span that wrote the event', async () => {
   const { spans } = registerSdk()
   const handlerSpanIds: unknown[] = []
   const effect = async () => handlerSpanIds.push(await activeSpanId())
@@ -110,7 +110,7 @@ it('failed, handled and duplicate deliveries each get a span without the payload
   expect(spans.map(serializeSpan).join()).not.toContain('zoe')
 })
 
-it("each message in a failing batch keeps its own trace and references the consumer's span", async () => {
+it("an SQS message's span is a child of its traceparent if valid, or of the invocation's span otherwise", async () => {
   const { tracer, spans } = registerSdk()
   const handler = sqsHandler(inbox, { Reserved: () => Promise.reject(new Error('no')) }, () => undefined)
   const Records = [newEvent(), newEvent({}), newEvent({ traceparent: '00-invalid' })].map((event) => buildRecord(event))
@@ -125,7 +125,7 @@ it("each message in a failing batch keeps its own trace and references the consu
   ])
 })
 
-it("uses a broker client's span as the parent if it already continues the trace", async () => {
+it("the inbox's span is a child of a broker client's span that already continues the event's trace", async () => {
   const { tracer, spans } = registerSdk()
   const remote = propagation.extract(context.active(), { traceparent: TRACEPARENT })
   const client = tracer.startSpan('kafka', {}, remote)
@@ -134,7 +134,7 @@ it("uses a broker client's span as the parent if it already continues the trace"
   expect(spans[0]?.parentSpanContext?.spanId).toBe(client.spanContext().spanId)
 })
 
-it("restores an unsampled event's trace state and baggage without recording a span", async () => {
+it("the inbox restores an unsampled event's trace state and baggage without recording a span", async () => {
   const { spans } = registerSdk()
   const event = newEvent({
     traceparent: TRACEPARENT.replace(/01$/, '00'),
@@ -154,7 +154,7 @@ it("restores an unsampled event's trace state and baggage without recording a sp
   expect(spans).toEqual([])
 })
 
-it('continues the trace without a W3C propagator', async () => {
+it("the inbox continues an event's trace without a W3C propagator", async () => {
   const { spans } = registerSdk()
   propagation.disable()
 
@@ -163,7 +163,7 @@ it('continues the trace without a W3C propagator', async () => {
   expect(spans[0]?.parentSpanContext).toMatchObject({ traceId: TRACE_ID, spanId: SPAN_ID })
 })
 
-it.each(['onStart', 'onEnd'])('handles the event although a span processor throws in %s', async (hook) => {
+it.each(['onStart', 'onEnd'])('the inbox handles an event even if a span processor throws in %s', async (hook) => {
   registerSdk({ [hook]: () => JSON.parse('{') as unknown })
   expect(await inbox.handle(newEvent(), () => Promise.resolve(1))).toEqual({ handled: true, value: 1 })
 })

@@ -46,7 +46,7 @@ async function expectWaitingWriter(): Promise<void> {
 const countLocks = (session: Session): Promise<number> =>
   session.one(`SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype <> 'relation'`)
 
-test("an import doesn't fill the server's lock table or leave lock rows behind", async () => {
+test("inserting 3,000 ordering keys doesn't fill the server's lock table or leave key_locks rows behind", async () => {
   await first.query('BEGIN')
   await add(first, 3000, { key: `'import-' || i` })
   expect(await countLocks(first)).toBeLessThan(25)
@@ -99,7 +99,7 @@ describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])(
       expect(new Set(states)).toEqual(new Set(['ok']))
     })
 
-    test('a small writer waits for a bulk writer, which can write the key again', async () => {
+    test('a bulk writer can write its key again while a small writer is waiting for that key', async () => {
       await write(first, ['k:1', ...manyKeys('a')])
       await expectSecondToWait(['k:1'], async () => {
         await write(first, manyKeys('b'))
@@ -107,14 +107,14 @@ describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])(
       })
     })
 
-    test('a bulk writer waits for a small writer, which can write the key again and a later one', async () => {
+    test('a small writer can keep writing without a deadlock while a bulk writer is waiting for its key', async () => {
       await write(first, ['k:1'])
       await expectSecondToWait(['z', 'k:1', ...manyKeys('a')], async () => {
         expect([await write(first, ['k:1']), await write(first, ['z'])]).toEqual(['ok', 'ok'])
       })
     })
 
-    test('a bulk writer keeps its keys when it resets its settings', async () => {
+    test('a bulk writer keeps its key locks after RESET ALL', async () => {
       await write(first, ['k', ...manyKeys('a')])
       await first.query('RESET ALL')
       await write(first, manyKeys('b'))
@@ -217,10 +217,12 @@ describe('page reads per inserted event', async () => {
     expect(await pagesPerEvent('k', keys)).toBeLessThan(40)
   })
 
-  test.each([1, 20])('do not grow under a held snapshot, with %i keys in each transaction', async (keys) => {
-    await second.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
-    // The filler keys spread a hot key's dead rows across pages.
-    await first.query(`DO $$ BEGIN
+  test.each([1, 20])(
+    "don't grow during another session's long-running transaction, with %i keys per write",
+    async (keys) => {
+      await second.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
+      // The filler keys spread a hot key's dead rows across pages.
+      await first.query(`DO $$ BEGIN
       FOR i IN 1 .. 100 LOOP
         PERFORM write('hot', ${keys});
         COMMIT;
@@ -230,11 +232,12 @@ describe('page reads per inserted event', async () => {
       END LOOP;
     END $$`)
 
-    expect(await pagesPerEvent('hot', keys)).toBeLessThan(40)
-  })
+      expect(await pagesPerEvent('hot', keys)).toBeLessThan(40)
+    },
+  )
 })
 
-test('a publication of all tables neither rejects nor publishes the locks', async () => {
+test('a FOR ALL TABLES publication excludes key_locks so that bulk writes succeed', async () => {
   await first.query('BEGIN; CREATE PUBLICATION everything FOR ALL TABLES')
   expect(await write(first, manyKeys('k'))).toBe('ok')
 

@@ -64,7 +64,7 @@ const isListening = (port: number) =>
     socket.once('connect', () => socket.destroy())
   })
 
-describe('a server without a data directory', () => {
+describe('local PostgreSQL without the dataDirectory option', () => {
   it('listens only on 127.0.0.1 and uses UTF-8, UTC and the C locale', async () => {
     const postgres = await start()
     const sql = `SELECT current_setting('server_encoding') AS encoding, (SELECT datcollate FROM pg_database WHERE datname = 'postgres') AS collation, current_setting('TimeZone') AS zone,
@@ -136,7 +136,7 @@ describe('a server without a data directory', () => {
   })
 })
 
-describe('a server with a data directory', () => {
+describe('local PostgreSQL with the dataDirectory option', () => {
   it('keeps its data across restarts with fsync enabled', async () => {
     const dataDirectory = join(scratch, 'kept')
     const first = await start({ dataDirectory })
@@ -189,7 +189,7 @@ describe('a server with a data directory', () => {
   })
 })
 
-describe('a server and its parent process', () => {
+describe('local PostgreSQL', () => {
   const SCRIPT = `
     import { startPostgres } from './src/local/postgres/server.ts'
     const { dataDirectory, port, pid } = await startPostgres()
@@ -216,7 +216,7 @@ describe('a server and its parent process', () => {
     !(await exists(join(dataDirectory, '..'))) && !(await isListening(port)) && !(await isAlive(pid))
 
   it.each(['SIGKILL', 'SIGINT', 'SIGTERM'] as const)(
-    'the server stops when its parent is killed by %s',
+    'stops when its parent process is killed by %s',
     { timeout: 60_000 },
     async (signal) => {
       const { child, dataDirectory, port, pid } = await startChild()
@@ -227,17 +227,21 @@ describe('a server and its parent process', () => {
     },
   )
 
-  it('the server stops with its parent even if it ignores signals', { timeout: 60_000 }, async () => {
-    const { child, dataDirectory, port, pid } = await startChild()
-    process.kill(pid, 'SIGSTOP')
-    child.kill('SIGKILL')
+  it(
+    'stops when its parent process is killed, even if the server is suspended by SIGSTOP',
+    { timeout: 60_000 },
+    async () => {
+      const { child, dataDirectory, port, pid } = await startChild()
+      process.kill(pid, 'SIGSTOP')
+      child.kill('SIGKILL')
 
-    await expect.poll(() => exists(join(dataDirectory, '..')), { timeout: 30_000 }).toBe(false)
-    await expect.poll(() => isGone(dataDirectory, port, pid)).toBe(true)
-  })
+      await expect.poll(() => exists(join(dataDirectory, '..')), { timeout: 30_000 }).toBe(false)
+      await expect.poll(() => isGone(dataDirectory, port, pid)).toBe(true)
+    },
+  )
 
   it.runIf(isRoot && isReadableByOthers)(
-    'the server of an unprivileged user stops with its parent too',
+    'stops when its unprivileged parent process is killed',
     { timeout: 60_000 },
     async () => {
       const { child, dataDirectory, port, pid } = await startChild({ uid: NOBODY, gid: NOBODY })
@@ -262,7 +266,7 @@ describe("PostgreSQL's binaries", () => {
   const readVersion = async (program: string, identity: { uid?: number; gid?: number } = {}) =>
     (await run(program, ['--version'], { ...identity, cwd: '/' })).stdout
 
-  it('get the symbolic links that npm left out', async () => {
+  it('run after prepareBinaries restores the symbolic links that npm omits', async () => {
     const native = await copyWithoutLinks(await mkdtemp(join(scratch, 'unlinked-')))
     await expect(readVersion(join(native, 'bin', 'postgres'))).rejects.toThrow(/libicu|shared librar/)
 
@@ -298,7 +302,7 @@ describe("PostgreSQL's binaries", () => {
     }
   })
 
-  it('are named in an error if they are not installed', async () => {
+  it("cause a PostgresMissing error that names their package if they aren't installed", async () => {
     const architecture = Object.getOwnPropertyDescriptor(process, 'arch')!
     Object.defineProperty(process, 'arch', { ...architecture, value: 'vax' })
     try {

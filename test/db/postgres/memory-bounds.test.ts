@@ -53,7 +53,7 @@ it.each([
   },
 )
 
-it('a large payload is fetched when its request starts, so memory is bounded by the requests in flight', async () => {
+it('a relay fetches large payloads only for the requests in flight', async () => {
   await rig.write(`SELECT 'Made', '{"x": "' || repeat('x', 60000) || '"}', NULL, NULL FROM generate_series(1, 40)`)
   let fetchCount = 0
   const store: OutboxStore = {

@@ -135,7 +135,7 @@ test.each([
   expect(await captureSqlState(service.query(sql))).toBe('42501')
 })
 
-test('a user without the writer role is rejected with the documented SQLSTATE', async () => {
+test('an INSERT by a user without outbox_writer fails with SQLSTATE 42501', async () => {
   await database.query(`REVOKE outbox_writer FROM ${user}`)
   try {
     expect(await captureSqlState(service.query(minimalInsert))).toBe('42501')

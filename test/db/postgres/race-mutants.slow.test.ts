@@ -41,7 +41,7 @@ const rules = [
   },
 ]
 
-test.each(rules)('the race reports the expected violation for the mutant $name', { timeout: 300_000 }, async (rule) => {
+test.each(rules)('the concurrency stress test detects the injected bug $name', { timeout: 300_000 }, async (rule) => {
   const { symptom } = rule
   const rig = queueRig(postgres.url(), (schema) => mutated(rule, schema))
   const allViolations: string[] = []

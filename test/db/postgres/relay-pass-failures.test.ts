@@ -20,7 +20,7 @@ function createJumpingClock() {
   return { clock: { ...systemClock, nowMs: () => systemClock.nowMs() + lateMs }, jump: (ms: number) => (lateMs = ms) }
 }
 describe('a relay whose lease has expired', () => {
-  it("reports the lost lease without overwriting another relay's results (5)", async () => {
+  it("reports the lost lease without overwriting another relay's results (promise 5)", async () => {
     const [zombie, successor] = [new ScriptedPublisher(), new ScriptedPublisher()]
     const { script, open } = gate()
     zombie.script = script
@@ -72,8 +72,8 @@ describe('a relay whose lease has expired', () => {
   })
 })
 
-describe('while a destination is called', () => {
-  it('no transaction is open and nothing is locked (10)', async () => {
+describe('while a request to a destination is in flight', () => {
+  it('the relay holds no open transaction or row lock (promise 10)', async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
     queue.script = script
@@ -94,7 +94,7 @@ describe('while a destination is called', () => {
     await pass
   })
 
-  it("a hanging destination doesn't delay others or use up its events' attempts (9)", async () => {
+  it("a hanging destination doesn't delay other destinations or use up its events' attempts (promise 9)", async () => {
     const [stuck, quick] = [new ScriptedPublisher(), new ScriptedPublisher()]
     const { script, open } = gate()
     stuck.script = script
@@ -138,7 +138,7 @@ describe('while a destination is called', () => {
 })
 
 describe('the end of a relay run', () => {
-  it('a run waits for in-flight requests and releases its unsent events', async () => {
+  it('a run that reaches its deadline releases unsent events and waits for in-flight requests', async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
     queue.script = script
@@ -204,7 +204,7 @@ it('events are retried without using up attempts if the publisher throws', async
   expect(queue.order.violations).toEqual([])
 })
 
-it("logs an event that can't be encoded and delivers the others", async () => {
+it("a relay logs an event that can't be encoded and delivers the others", async () => {
   const queue = new ScriptedPublisher()
   const prepare = vi.spyOn(queue, 'prepare').mockImplementationOnce(() => {
     throw new Error('a bug')
@@ -219,7 +219,7 @@ it("logs an event that can't be encoded and delivers the others", async () => {
   expect(queue.acceptedIds().filter((id) => id !== eventId)).toHaveLength(2)
 })
 
-it('two relays deliver in order per key despite entry errors, missing entries and failed requests (3)', async () => {
+it('two relays preserve order per key despite failed requests and partial batch failures (promise 3)', async () => {
   const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
   let responseCount = 0
 

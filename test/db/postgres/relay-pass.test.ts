@@ -21,7 +21,7 @@ const write = (count: number, key = 'NULL', destination = 'NULL') =>
   rig.write(`SELECT 'Made', '{"i": ' || i || '}', ${key}, ${destination} FROM generate_series(1, ${count}) i`)
 
 describe('a relay run', () => {
-  it('delivers every committed event unchanged and records a receipt with its message ID (1)', async () => {
+  it('delivers every committed event unchanged and records a receipt with its message ID (promise 1)', async () => {
     const queue = new ScriptedPublisher()
     await rig.write(
       `SELECT 'Made', '{"i": ' || i || ', "big":9007199254740993}', NULL, NULL FROM generate_series(1, 700) i`,
@@ -44,7 +44,7 @@ describe('a relay run', () => {
     ['no keys', 1000, 'NULL', [500, 500]],
     ['200 keys', 1000, `'k' || i % 200`, [500, 500]],
     ['one key', 200, `'k'`, [100, 100]],
-  ])('drains a backlog with %s in few claims', async (_, count, key, expected) => {
+  ])('drains a backlog with %s in two claims', async (_, count, key, expected) => {
     await write(count, key)
     const sizes: number[] = []
     const store: OutboxStore = {
@@ -109,7 +109,7 @@ describe('a relay run', () => {
     expect(c.accepted).toEqual([])
   })
 
-  it('delivers a late commit but never a rolled-back event (2)', async () => {
+  it('delivers an event that commits late but not one that is rolled back (promise 2)', async () => {
     const queue = new ScriptedPublisher()
     const [late, undone] = [await rig.api.db.connect(), await rig.api.db.connect()]
     for (const [client, type] of [[late, 'Late'] as const, [undone, 'Undone'] as const]) {
@@ -129,7 +129,7 @@ describe('a relay run', () => {
     expect(queue.accepted.map(({ eventType }) => eventType)).toEqual(['Later', 'Late'])
   })
 
-  it('sends events with the same key one at a time in commit order (3)', async () => {
+  it('sends events with the same key one at a time in commit order (promise 3)', async () => {
     const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
     await write(300, `'key-' || i % 7`)
@@ -149,7 +149,7 @@ describe('a relay run', () => {
     }
   })
 
-  it('records as delivered only what the destination confirmed, entry by entry (4)', async () => {
+  it("leaves an event pending if the destination's batch response omits it (promise 4)", async () => {
     const queue = new ScriptedPublisher()
     await write(10)
     queue.script = perEntry((event) => (getEventNumber(event) === 4 ? { kind: 'missing' } : undefined))
@@ -164,7 +164,7 @@ describe('a relay run', () => {
     expect(telemetry.logged('unknown-entry')).toEqual([{ destination: 'queue', entries: 1 }])
   })
 
-  it('immediately fails an unsendable event with a reason, blocking only its key (8)', async () => {
+  it('immediately fails a permanently rejected event, blocking only its ordering key (promise 8)', async () => {
     const queue = new ScriptedPublisher()
     await write(6, `CASE WHEN i < 4 THEN 'k' END`)
     queue.script = perEntry((event) => (getEventNumber(event) === 2 ? permanentRejection : undefined))
@@ -181,7 +181,7 @@ describe('a relay run', () => {
     expect(telemetry.logged('event-failed')).toMatchObject([{ errorCode: 'InvalidMessageContents', blocksKey: true }])
   })
 
-  it("delivers later events with a failed event's key if onFailure is skip (8)", async () => {
+  it("delivers later events with a failed event's key if onFailure is skip (promise 8)", async () => {
     const queue = new ScriptedPublisher()
     await rig.configure(['queue'], [{ eventType: 'Made', to: 'queue', onFailure: 'skip' }])
     await write(3, `'k'`)
@@ -192,7 +192,7 @@ describe('a relay run', () => {
     expect(queue.accepted.map(getEventNumber)).toEqual([1, 3])
   })
 
-  it('leaves events without a route or a known destination pending until they have one (1)', async () => {
+  it('leaves events pending until their route or destination is configured (promise 1)', async () => {
     const [queue, elsewhere] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await rig.configure(['queue'], [{ eventType: 'Known', to: 'queue' }])
     await rig.write(
@@ -212,8 +212,8 @@ describe('a relay run', () => {
   })
 })
 
-describe('large payloads', () => {
-  it('are delivered unchanged', async () => {
+describe('fetching payloads', () => {
+  it('a large payload is delivered unchanged', async () => {
     const queue = new ScriptedPublisher()
     const payload = `{"i": 1, "text": "${'é😀'.repeat(40_000)}", "digits":1234567890123456789}`
     await rig.api.db.query(
@@ -227,7 +227,7 @@ describe('large payloads', () => {
     expect(queue.accepted).toHaveLength(2)
   })
 
-  it("fail without being fetched if they exceed the destination's limit", async () => {
+  it("an event that exceeds the destination's size limit fails without its payload being fetched", async () => {
     const queue = new ScriptedPublisher({ maxBytes: 100_000 })
     await rig.write(`SELECT 'Large', '["' || repeat('x', 200000) || '"]', NULL, NULL`)
     rig.api.requests.length = 0
@@ -247,7 +247,7 @@ describe('large payloads', () => {
       `["' || repeat('x', 60000) || '"]`,
       { ...rig.store, readPayload: () => Promise.resolve(null) },
     ],
-  ])('an event whose row was deleted manually %s fails with that reason', async (_, payload, store: OutboxStore) => {
+  ])('an event fails with EventRowMissing if its row was deleted %s', async (_, payload, store: OutboxStore) => {
     const queue = new ScriptedPublisher()
     await rig.write(`SELECT 'Gone', '${payload}', NULL, NULL UNION ALL SELECT 'Made', '{}', NULL, NULL`)
     if (store === rig.store) {
@@ -295,7 +295,7 @@ describe('the loop of a relay run', () => {
     expect(settlements).toBeLessThanOrEqual(8)
   })
 
-  it('drains events that become due only after its last settlement', async () => {
+  it('claims again after an empty claim if deliveries have since unblocked more events', async () => {
     const queue = new ScriptedPublisher()
     await write(105, `'k'`) // The first claim gets 100 events. The other 5 must wait for them.
     const { script, open } = gate()
@@ -319,7 +319,7 @@ describe('the loop of a relay run', () => {
     expect(queue.accepted.map(getEventNumber)).toEqual(Array.from({ length: 105 }, (_, i) => i + 1))
   })
 
-  it('records a heartbeat with its totals', async () => {
+  it('records the run and its totals in the passes table', async () => {
     await write(3)
     const { totals } = await rig.pass({ publishers: { queue: new ScriptedPublisher() } })
     const passes = await rig.api.db.query('SELECT kind, ended_at IS NOT NULL AS ended, totals FROM outbox.passes')

@@ -112,7 +112,7 @@ test.each(roles)('%s has exactly the privileges that it needs', async (role) => 
   expect(rows.map(({ may }) => may).sort()).toEqual([...allowed[role]].sort())
 })
 
-test('a role member can write and deliver even if its temporary tables have outbox table names', async () => {
+test('a user can write and deliver events even if it has temporary tables named queue and leases', async () => {
   const user = `user_of_${database.name}`
   await database.query(`CREATE ROLE ${user} LOGIN IN ROLE outbox_writer, outbox_relay`)
   try {

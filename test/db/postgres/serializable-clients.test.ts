@@ -36,7 +36,7 @@ test('SERIALIZABLE writers that repeat different idempotency keys both commit', 
   expect(await db.query('SELECT event_id FROM outbox.queue')).toHaveLength(4)
 })
 
-test('looking up an unused idempotency key leaves nothing behind', async () => {
+test('find_event_id returns null for an unused idempotency key without leaving rows behind', async () => {
   const snapshot = () => db.query('SELECT id FROM outbox.events UNION ALL SELECT event_id FROM outbox.queue ORDER BY 1')
   const before = await snapshot()
 
@@ -44,7 +44,7 @@ test('looking up an unused idempotency key leaves nothing behind', async () => {
   expect(await snapshot()).toEqual(before)
 })
 
-test('a SERIALIZABLE writer also finds a repeated key in a schema that has not been upgraded', async ({
+test('a SERIALIZABLE writer detects a duplicate idempotency key in an older schema without find_event_id', async ({
   onTestFinished,
 }) => {
   await db.query('ALTER FUNCTION outbox.find_event_id RENAME TO hidden')

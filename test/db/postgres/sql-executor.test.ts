@@ -58,7 +58,7 @@ const write = (id: number): SqlStatement => ({
 const readIds = async () =>
   (await server.db.query<{ id: string }>('SELECT id FROM ledger ORDER BY id')).map((row) => Number(row.id))
 
-describe('result values', () => {
+describe('Data API result values', () => {
   test('any 64-bit integer keeps every digit', async () => {
     await fc.assert(
       fc.asyncProperty(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
@@ -87,21 +87,21 @@ describe('result values', () => {
     )
   })
 
-  test('an identity column is decoded by its integer size', async () => {
+  test('serial is returned as a number and bigserial as a bigint', async () => {
     await server.db.query('CREATE TABLE counters (small serial, big bigserial)')
     const { rows } = await database.execute(read('INSERT INTO counters DEFAULT VALUES RETURNING small, big'))
     expect(rows).toEqual([{ small: 1, big: 1n }])
   })
 })
 
-describe('a statement', () => {
+describe('a Data API statement', () => {
   test.each<[string, string, string]>([
     ['23505', 'permanent', 'INSERT INTO ledger (id) VALUES (1), (1)'],
     ['42P01', 'permanent', 'SELECT * FROM nowhere'],
     ['22P02', 'permanent', `SELECT CAST('s3cret' AS uuid)`],
     ['42601', 'permanent', 'SELEC 1'],
   ])(
-    'that fails with SQLSTATE %s gets a %s error with a one-line message that contains no value',
+    "that fails with SQLSTATE %s throws a one-line %s error that doesn't leak data values",
     async (sqlState, kind, sql) => {
       const error = await database.execute(read(sql)).catch((reason: unknown) => reason as Error)
       expect(error).toMatchObject({ code: 'Sql', kind, sqlState })
@@ -160,8 +160,8 @@ describe('a statement', () => {
   })
 })
 
-describe('lost responses', () => {
-  test('a lost response to a begin leaves only an unused transaction', async () => {
+describe('lost Data API calls', () => {
+  test('a transaction succeeds if the first BeginTransaction response is lost', async () => {
     server.inject({ operation: 'BeginTransaction', fault: { kind: 'drop-reply' } })
     const tx = await database.begin()
     await tx.execute(write(1))
@@ -172,7 +172,7 @@ describe('lost responses', () => {
     expect(server.dataApi.openTransactions()).toEqual([])
   })
 
-  test('a commit that succeeded is ambiguous, because its retry finds no transaction', async () => {
+  test('a successful commit is reported as ambiguous if its response is lost', async () => {
     server.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
     const tx = await database.begin()
     await tx.execute(write(1))
@@ -192,8 +192,8 @@ describe('lost responses', () => {
   })
 })
 
-describe('a transaction', () => {
-  test('can be joined if another client began it', async () => {
+describe('a Data API transaction', () => {
+  test('can be joined by its ID using joinTransaction', async () => {
     const begun = await database.begin()
     await database.joinTransaction(begun.transactionId).execute(write(1))
     await begun.commit()
@@ -201,7 +201,7 @@ describe('a transaction', () => {
     expect(await readIds()).toEqual([1])
   })
 
-  test('is lost after the idle timeout', async () => {
+  test('fails to commit with transaction-lost after the idle timeout', async () => {
     const tx = await database.begin()
     await tx.execute(write(1))
     idleTimers.expire()
@@ -233,7 +233,7 @@ describe("error messages for a user's mistakes", () => {
     expect((error as Error).message).not.toMatch(/\n/)
   })
 
-  test('a missing privilege gets a one-line error that says what to check', async () => {
+  test('the error for a missing privilege suggests granting the outbox role', async () => {
     await server.db.query(`CREATE ROLE nobody_${server.database} LOGIN`)
     const nobody = createDatabase({ secretArn: server.secretFor(`nobody_${server.database}`) })
 
@@ -243,7 +243,7 @@ describe("error messages for a user's mistakes", () => {
     await server.db.query(`DROP ROLE nobody_${server.database}`)
   })
 
-  test('a missing cast gets a one-line error that says what to check', async () => {
+  test('the error for inserting a string into a uuid column suggests a CAST', async () => {
     await server.db.query('CREATE TABLE typed (id uuid)')
     await expect(
       database.execute({

@@ -4,8 +4,8 @@ import { delivered, migratorRig, schemaFiles } from '../../support/database/migr
 
 const { api, database, databaseAs, emptySchema, installed, within, deliverOne } = await migratorRig()
 
-describe('an installation', () => {
-  test("blocks other installations' migrations once it's recorded", async () => {
+describe('the installation that owns an outbox', () => {
+  test('is the only installation that can migrate it', async () => {
     const schema = await installed()
     expect(await migrate(database, within(schema))).toMatchObject({ installation: null })
     expect(await migrate(database, within(schema, { installation: 'orders' }))).toMatchObject({
@@ -21,7 +21,7 @@ describe('an installation', () => {
     })
   })
 
-  test('takes over an outbox only from the installation that it names, in either direction', async () => {
+  test('changes only if takeOverFrom names the current owner', async () => {
     const schema = await installed()
     const migrateAs = (installation: string, takeOverFrom?: string) =>
       migrate(database, within(schema, { installation, takeOverFrom }))
@@ -39,7 +39,7 @@ describe('an installation', () => {
     expect(await migrateAs('orders', 'billing')).toMatchObject({ installation: 'orders' })
   })
 
-  test('is taken over by only one of two concurrent migrations', async () => {
+  test('is changed by only one of two concurrent migrations with takeOverFrom', async () => {
     const schema = await installed()
     await migrate(database, within(schema, { installation: 'orders' }))
     const results = await Promise.allSettled(
@@ -51,7 +51,7 @@ describe('an installation', () => {
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
   })
 
-  test("can be recorded and taken over in a newer release's schema", async () => {
+  test('can be recorded and changed even if a newer release migrated the schema', async () => {
     const schema = await installed()
     await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
     await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99`)
@@ -80,7 +80,7 @@ describe('the migrating user', () => {
     return { user, as: databaseAs(api.secretFor(user)) }
   }
 
-  test('needs only privileges on its schema once the roles exist', async () => {
+  test('only needs to own the schema if the outbox roles already exist', async () => {
     const { user, as } = await createUser()
     const schema = emptySchema()
     await api.db.query(`CREATE SCHEMA ${schema} AUTHORIZATION ${user}`)

@@ -33,7 +33,7 @@ describe('a migration', () => {
     expect(api.requests.map(({ operation }) => operation)).not.toContain('BeginTransaction')
   })
 
-  test('creates an independent outbox that matches the printed SQL, even under a reserved word', async () => {
+  test('creates the same outbox as the schemaSql script, even if the schema name is a reserved word', async () => {
     await api.db.query(schemaSql({ schema: 'shop' }))
     await migrate(database, within('select')) // This is a reserved word.
 
@@ -43,7 +43,7 @@ describe('a migration', () => {
     expect(await describeSchema('select')).toEqual(await describeSchema('shop'))
   })
 
-  test('has nothing to apply after the printed SQL, which is repeatable and safe for Knex and Flyway', async () => {
+  test('has nothing to apply after the schemaSql script has run twice', async () => {
     const schema = emptySchema()
     const script = schemaSql({ schema })
     expect(script + schemaSql({ schema, from: 3 }) + inboxSql({ schema })).not.toMatch(/\?|\$\{/)
@@ -140,7 +140,7 @@ describe('a migration', () => {
   })
 })
 
-describe('an unknown schema', () => {
+describe('migrating an incompatible schema', () => {
   test('a migration that was edited after it was applied is rejected', async () => {
     const schema = await installed()
     await api.db.query(`UPDATE ${schema}.migrations SET checksum = repeat('e', 64) WHERE name = '0002-queue.sql'`)
@@ -215,20 +215,20 @@ describe('a compatible schema of a newer release', () => {
   })
 })
 
-describe('the printed SQL', () => {
-  test('leaves nothing for the migrator to do', async () => {
+describe('the generated SQL script', () => {
+  test('for the outbox leaves nothing for migrate to apply', async () => {
     const schema = await installed()
     expect(await migrate(database, within(schema))).toEqual({ schema, schemaVersion, applied: [], installation: null })
   })
 
-  test('creates the inbox', async () => {
+  test('for the inbox leaves nothing for migrateInbox to apply', async () => {
     const schema = emptySchema()
     await api.db.query(inboxSql({ schema }))
     expect(await migrateInbox(database, within(schema))).toEqual({ schema, applied: [] })
   })
 })
 
-test('the inbox is created once, even by two concurrent migrators', async () => {
+test('two concurrent migrateInbox calls both succeed in an empty schema', async () => {
   const schema = emptySchema()
   const reports = await Promise.all([migrateInbox(database, within(schema)), migrateInbox(database, within(schema))])
 

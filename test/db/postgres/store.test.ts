@@ -53,7 +53,7 @@ test('a sequence number beyond 2^53 keeps every digit', async () => {
   await api.db.query(`ALTER SEQUENCE ${schema}.queue_seq RESTART 1`)
 })
 
-test('a payload may contain a lone surrogate', async () => {
+test('a payload with an escaped lone surrogate is claimed unchanged', async () => {
   await empty()
   const payload = '{"text":"\\ud83d"}'
   await write([newEvent({ payload })])
@@ -61,7 +61,7 @@ test('a payload may contain a lone surrogate', async () => {
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ payload }] }])
 })
 
-test('an event whose row was deleted manually is claimed without a type, so that the relay fails it', async () => {
+test('an event whose row was deleted manually is claimed with a null type and payload', async () => {
   await empty()
   await write([newEvent()])
   await api.db.query(`DELETE FROM ${schema}.events`)
@@ -94,7 +94,7 @@ test('a duplicate idempotency key is skipped and resolves to the existing event'
   ])
 })
 
-test('a handler checks at startup whether it may run on this outbox', async () => {
+test('the startup schema check passes only if the schema exists and the user can read it', async () => {
   const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
   expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
   expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })

@@ -19,7 +19,7 @@ test('without logical WAL, the first Debezium destination is rejected before any
   expect(await rig.query(`SELECT FROM pg_namespace WHERE nspname = 'fresh'`)).toEqual([])
 })
 
-test('without logical WAL, an existing Debezium destination keeps events queued and raises the alarm', async () => {
+test('without logical WAL, an existing Debezium destination keeps its events queued', async () => {
   await rig.deploy(destinations)
   const { warnings } = await install(migrationContext(server.url(), 'outbox'), destinations)
   expect(warnings).toContainEqual(expect.stringContaining('wal_level is replica'))

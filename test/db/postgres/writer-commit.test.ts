@@ -86,8 +86,8 @@ async function waitForSecondLookup(): Promise<void> {
     .toBeGreaterThan(1)
 }
 
-describe('an ambiguous commit', () => {
-  test('succeeds without repeating the transaction if it arrives late', async () => {
+describe('transaction() after a commit gets no response', () => {
+  test('succeeds without repeating the transaction if the commit arrives late', async () => {
     timeOutCommit(waitForSecondLookup)
     failRollbacks('AccessDeniedException', 403)
 
@@ -101,7 +101,7 @@ describe('an ambiguous commit', () => {
   test.each([
     ['in the default time zone', ''],
     ['in a time zone set by the transaction', `SET LOCAL TIME ZONE 'Asia/Tokyo'`],
-  ])('is awaited if it is still running after the Data API has forgotten its transaction, %s', async (_, setting) => {
+  ])('waits for a commit that is still running after TransactionNotFoundException, %s', async (_, setting) => {
     await service.server.db
       .query(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1.2); RETURN NULL; END $$;
       CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON orders DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION slow()`)
@@ -116,7 +116,7 @@ describe('an ambiguous commit', () => {
     }
   })
 
-  test('is retried once the server has ended the transaction', async () => {
+  test('retries the transaction once the server has rolled it back', async () => {
     timeOutCommit(() => waitForSecondLookup().then(idleTimers.expire))
     failRollbacks('AccessDeniedException', 403)
 
@@ -127,7 +127,7 @@ describe('an ambiguous commit', () => {
     expect(countTransactions()).toBe(2)
   })
 
-  test('is looked up again if the lookup is interrupted', async () => {
+  test("looks up the commit's outcome again if the first lookup's response is lost", async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'drop-reply' } })
     service.server.inject({ operation: 'Execute', match: 'AS outcome', fault: { kind: 'drop-reply' } })
 
@@ -136,7 +136,7 @@ describe('an ambiguous commit', () => {
     expect(await countRows()).toEqual({ orders: 1, events: 1 })
   })
 
-  test('is reported as ambiguous without a retry if the lookup keeps failing', async () => {
+  test("fails as ambiguous without a retry if the commit's outcome can't be looked up", async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'drop-reply' } })
     const fault = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
     service.server.inject({ operation: 'Execute', match: 'AS outcome', times: 100, fault })
@@ -156,7 +156,7 @@ describe('a transaction whose only event is a duplicate', () => {
   const duplicateEvent: NewEvent = { ...orderCreated, idempotencyKey: 'payment-7' }
   const writeFirst = () => service.database.transaction((tx) => outbox.write(tx, [duplicateEvent]))
 
-  test('is not assumed to have committed because that event exists', async () => {
+  test('fails with transaction-lost if its commit never arrives, even though the original event exists', async () => {
     const [first] = await writeFirst()
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     await expect(placeOrder(duplicateEvent, 1)).rejects.toMatchObject({ kind: 'transaction-lost' })
@@ -171,7 +171,7 @@ describe('a transaction whose only event is a duplicate', () => {
     expect(await countRows()).toEqual({ orders: 0, events: 1 })
   })
 
-  test('is recognized as committed by its transaction ID', async () => {
+  test("is recognized as committed if the commit's response is lost", async () => {
     const [first] = await writeFirst()
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'drop-reply' } })
 
@@ -180,7 +180,7 @@ describe('a transaction whose only event is a duplicate', () => {
   })
 })
 
-describe('an ordering key that another transaction holds', () => {
+describe('transaction() when another transaction has locked the ordering key', () => {
   const keyedEvent: NewEvent = { ...orderCreated, orderingKey: 'customer-7' }
   const hold = async () => {
     // The production timeout is 5 s.
@@ -193,7 +193,7 @@ describe('an ordering key that another transaction holds', () => {
     return holder
   }
 
-  test('makes transaction() retry until the key is free', async () => {
+  test('retries until the lock is released', async () => {
     const holder = await hold()
     await service.database.transaction(async (tx) => {
       if (countTransactions() === 2) {
@@ -209,7 +209,7 @@ describe('an ordering key that another transaction holds', () => {
     expect(types.map(({ event_type }) => event_type)).toEqual(['Held', 'OrderCreated'])
   })
 
-  test('makes transaction() fail without writing if every attempt times out', async () => {
+  test('fails without writing if every attempt times out', async () => {
     const holder = await hold()
     const placed = service.database.transaction((tx) => outbox.write(tx, [keyedEvent]))
     await expect(placed).rejects.toMatchObject({ kind: 'rolled-back', sqlState: '55P03' })

@@ -47,7 +47,7 @@ const countWaitingSessions = async (): Promise<number> =>
   ).length
 
 describe('a duplicate idempotency key', () => {
-  test('costs an extra call only if it exists', async () => {
+  test('takes one more Data API call than a new key', async () => {
     await write([event('the first call asks for the engine, too')])
     service.server.requests.length = 0
     await write([event('payment-7')])
@@ -57,7 +57,7 @@ describe('a duplicate idempotency key', () => {
     expect(countCalls('Execute')).toBe(3)
   })
 
-  test('does not affect the other events or their order', async () => {
+  test("doesn't affect the other events in the batch or their order", async () => {
     const [first] = await write([event('a', 1)])
     const ids = await write([event(undefined, 2), event('a', 3), event('b', 4), event(undefined, 5)])
 
@@ -92,7 +92,7 @@ describe('a duplicate idempotency key', () => {
     expect((await readEvents()).map(({ payload }) => payload)).toEqual(['{"orderId":1}', '{"orderId":2}'])
   })
 
-  test('is written after all if the existing event is deleted concurrently', async () => {
+  test('results in a new event if the original event is deleted before its ID is looked up', async () => {
     await write([event('a', 1)])
     const meanwhile = () => service.server.db.query('DELETE FROM outbox.queue; DELETE FROM outbox.events')
     service.server.inject({ operation: 'Execute', match: 'idempotency_key = ANY', fault: { kind: 'held', meanwhile } })

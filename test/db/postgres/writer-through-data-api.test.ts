@@ -56,13 +56,13 @@ describe("the writer's fields", () => {
     })
   })
 
-  test('payloads of up to a million bytes are stored byte for byte', async () => {
+  test('a JSON payload of almost a million bytes is stored unchanged', async () => {
     const payload = JSON.stringify({ text: '\u{1f4e6}ä'.repeat(166_000) })
     const [id] = await write({ eventType: 'Large', payload })
     expect((await readRow(id))?.['payload']).toBe(payload)
   })
 
-  test('a binary payload of a million bytes fits into a request', async () => {
+  test('a binary payload of a million bytes is stored as base64', async () => {
     const payload = Buffer.alloc(1_000_000, 0xff)
     const [id] = await write({ eventType: 'Large', payload })
     expect((await readRow(id))?.['payload']).toBe(JSON.stringify({ base64: payload.toString('base64') }))

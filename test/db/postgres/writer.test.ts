@@ -56,7 +56,7 @@ describe('a transaction', () => {
     expect(written.map((row) => row.id)).toEqual(ids)
   })
 
-  test('sends no INSERT if it has no events', async () => {
+  test('sends no outbox statement if it writes no events', async () => {
     await service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }))
     expect(listCalls()).toEqual(['BeginTransaction', 'Execute', 'CommitTransaction'])
     expect(await countRows()).toEqual({ orders: 1, events: 0, queued: 0 })
@@ -123,7 +123,7 @@ describe('a transaction with a transient failure', () => {
     expect(await countRows()).toEqual({ orders: 1, events: 1, queued: 1 })
   })
 
-  test('is retried no more often than configured', async () => {
+  test('is attempted at most maxAttempts times', async () => {
     service.server.inject({ operation: 'Execute', match: 'INSERT INTO orders', times: 5, fault: { kind: 'reset' } })
     await expect(
       service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }), { maxAttempts: 1 }),
@@ -166,7 +166,7 @@ describe('a transaction with a transient failure', () => {
   })
 })
 
-describe('a commit whose response is lost', () => {
+describe('a commit that gets no response', () => {
   const openWithShortDeadline = () =>
     createDataApiDatabase({
       client: service.client,
@@ -177,7 +177,7 @@ describe('a commit whose response is lost', () => {
       clock: new TestClock(),
     })
 
-  test('is reported as failed and rolled back if no attempt arrived', async () => {
+  test('fails with transaction-lost if none of its attempts reached the database', async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     const placed = openWithShortDeadline().transaction(
       async (tx) => {
@@ -193,7 +193,7 @@ describe('a commit whose response is lost', () => {
     expect(await countRows()).toEqual({ orders: 0, events: 0, queued: 0 })
   })
 
-  test('stays ambiguous if there is no event to look up', async () => {
+  test('is reported as ambiguous if the transaction wrote no events', async () => {
     service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
     await expect(service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }))).rejects.toMatchObject({
       kind: 'ambiguous',
@@ -203,7 +203,7 @@ describe('a commit whose response is lost', () => {
 })
 
 describe("a transaction started by the caller's client", () => {
-  test('writes its events in one statement and stores them when the caller commits', async () => {
+  test('commits the events that were written using joinTransaction', async () => {
     const arns = { resourceArn: service.resourceArn, secretArn: service.secretArn }
     const { transactionId = '' } = await service.client.send(
       new BeginTransactionCommand({ ...arns, database: service.server.database }),
@@ -221,7 +221,7 @@ describe("a transaction started by the caller's client", () => {
     expect(listCalls()).toEqual(['BeginTransaction', 'Execute', 'events', 'CommitTransaction'])
   })
 
-  test('is reported as lost if it no longer exists', async () => {
+  test('causes write() to fail with transaction-lost if it was already rolled back', async () => {
     const ended = await service.database.begin()
     await ended.rollback()
     await expect(
@@ -233,7 +233,7 @@ describe("a transaction started by the caller's client", () => {
 })
 
 describe('many concurrent writers', () => {
-  test('store exactly one event for each committed order and none for others, whichever calls are lost', async () => {
+  test('store exactly one event per committed order despite rollbacks and lost Data API calls', async () => {
     for (const operation of ['Execute', 'CommitTransaction', 'BeginTransaction'] as const) {
       service.server.inject({ operation, times: 8, fault: { kind: 'drop-reply' } })
       service.server.inject({ operation, times: 8, fault: { kind: 'reset' } })

@@ -72,7 +72,7 @@ it('a claim interrupted by a PostgreSQL crash is retried without losing or dupli
   expect(queue.order.violations).toEqual([])
 })
 
-it("a lease that expires while PostgreSQL is down doesn't count as a crash for its events", async () => {
+it("a lease that expires while PostgreSQL is down doesn't increase its events' crash counts", async () => {
   const queue = new ScriptedPublisher()
   await rig.write(`SELECT 'Made', '{}', NULL, NULL FROM generate_series(1, 20)`)
   const lease = { token: randomUUID(), sendBy: { remainingMs: () => 0 } }
@@ -119,7 +119,7 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
     })
   })
 
-  it("an event isn't written again if it was cleaned up before the writer could verify its commit", async () => {
+  it('the commit is reported as ambiguous if cleanup deletes the event before the writer can look it up', async () => {
     let lateMs = 0
     const clock = { ...systemClock, nowMs: () => systemClock.nowMs() + lateMs }
     const client = createRdsDataClient(clientConfig)
@@ -199,7 +199,7 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
     return { id, ids, isReused: laterXids.includes(writerXid) }
   }
   it.each(crashes)(
-    'a commit that never ran (%s) is not confused with another transaction that reuses its id',
+    "a commit isn't mistaken for successful if its transaction ID is reused after PostgreSQL crashes %s",
     async (_, crash, outcome) => {
       let order = await placeOrderDuringCrash(crash)
       // The ID is reused only if none of the transaction reached the WAL, which depends on timing.

@@ -53,7 +53,7 @@ async function runPassUntilTimeout(name: string, queue: ScriptedPublisher): Prom
   rig.api.clearFaults()
 }
 
-describe('a claim that arrives late', () => {
+describe('a claim request that reaches the database late', () => {
   it("returns the same events as its retry while they're in flight", async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
@@ -70,7 +70,7 @@ describe('a claim that arrives late', () => {
     await expectDeliveredOnce(40, queue)
   })
 
-  it("doesn't lease newer events once its own events are settled", async () => {
+  it("doesn't lease new events after the events from its retry were delivered", async () => {
     const queue = new ScriptedPublisher()
     await write(40)
     const releaseCall = holdBack('claim')
@@ -83,7 +83,7 @@ describe('a claim that arrives late', () => {
     await expectDeliveredOnce(80, queue)
   })
 
-  it('only delays its events until the lease expires if the relay has given up', async () => {
+  it('delays its events only until the lease expires if the relay has already timed out', async () => {
     const queue = new ScriptedPublisher()
     await write(40)
     const releaseCall = holdBack('claim')
@@ -99,8 +99,8 @@ describe('a claim that arrives late', () => {
   })
 })
 
-describe('a settlement that arrives late', () => {
-  it('changes nothing if its retry succeeded and later events of the keys are in flight', async () => {
+describe('a settle request that reaches the database late', () => {
+  it('changes nothing if its retry succeeded and later events with the same keys are in flight', async () => {
     const [queue, next] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await write(40)
     const releaseCall = holdBack('settle')
@@ -130,7 +130,7 @@ describe('a settlement that arrives late', () => {
     return releaseCall
   }
 
-  it('is recorded if the relay gave up on it but the lease is still valid, so nothing is sent again', async () => {
+  it('prevents its events from being resent if the relay has timed out but the lease is still valid', async () => {
     const queue = new ScriptedPublisher()
     const releaseCall = await giveUp(queue)
     const sentCount = queue.accepted.length

@@ -10,8 +10,8 @@ beforeEach(() => rig.reset())
 
 const eventCount = 60
 
-describe.each(['claim', 'payload_chunks', 'settle', 'record_pass'])("a relay's %s call that", (name) => {
-  it.each(callFailures)('%s still delivers and records every event once, in order', async (_, fault) => {
+describe.each(['claim', 'payload_chunks', 'settle', 'record_pass'])('a relay with a faulty %s call', (name) => {
+  it.each(callFailures)('delivers and records every event once, in order, if the call %s', async (_, fault) => {
     const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
     await rig.write(

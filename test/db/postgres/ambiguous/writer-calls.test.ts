@@ -65,9 +65,9 @@ const points: readonly (readonly [name: string, rule: Omit<FaultRule, 'fault'>])
   ['the commit', { operation: 'CommitTransaction' }],
 ]
 
-describe.each(points)('%s that', (_, point) => {
+describe.each(points)('transaction() with a fault at %s', (_, point) => {
   test.each(callFailures.filter(([, { kind }]) => kind !== 'twice'))(
-    '%s stores the order and its events once, with the returned IDs',
+    'stores the order and its events once if the call %s',
     async (__, fault) => {
       service.server.inject({ ...point, fault })
       const requests = service.server.requests
@@ -100,7 +100,7 @@ test('each event is stored once if both the insert and the commit are silently s
   await expectStoredOnce(ids)
 })
 
-test('a duplicated commit without events is reported as ambiguous instead of being retried', async () => {
+test('a commit that is sent twice is reported as ambiguous if the transaction wrote no events', async () => {
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
   const placed = service.database.transaction((tx) => tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 }))
 
@@ -108,12 +108,12 @@ test('a duplicated commit without events is reported as ambiguous instead of bei
   expect(countTransactions()).toBe(1)
 })
 
-test('a begin without a response is not reported as an ambiguous commit', async () => {
+test('transaction() fails with transaction-lost if BeginTransaction never gets a response', async () => {
   service.server.inject({ operation: 'BeginTransaction', times: 1000, fault: { kind: 'reset' } })
   await expect(placeOrder(openWithShortDeadline())).rejects.toMatchObject({ kind: 'transaction-lost' })
 })
 
-test("a duplicated commit that can't be verified is reported as ambiguous instead of being retried", async () => {
+test('a commit that is sent twice is reported as ambiguous if looking up its outcome fails', async () => {
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
   const fault = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
   service.server.inject({ operation: 'Execute', match: 'AS outcome', times: 100, fault })
