@@ -22,7 +22,7 @@ async function setUpProcess(tuning: object) {
   return { database, rig, start }
 }
 
-it('a process stays live but not ready until a down or hanging database recovers', async () => {
+it('outbox run passes /healthz but fails /readyz while the database is down or hanging', async () => {
   const { database, rig, start } = await setUpProcess({ passSeconds: 5 })
   proxy.refuse()
   const relay = start()
@@ -45,7 +45,7 @@ it('a process stays live but not ready until a down or hanging database recovers
   await expect.poll(() => rig.received, pollOptions).toContain('{"n":1}')
 })
 
-it('a process exits at the end of its grace period while the database and the destination hang', async () => {
+it('outbox run exits with 1 after --grace-seconds if the database and the destination hang', async () => {
   const { database, rig, start } = await setUpProcess(longTimeouts)
   rig.respond = () => new Promise(() => undefined)
   await database.query(insertEvents([1]))
@@ -63,7 +63,7 @@ it('a process exits at the end of its grace period while the database and the de
   expect(out).not.toContain('destination-fault')
 })
 
-it('a single process that restarts after each crash isolates a poison event and delivers the others', async () => {
+it('a relay process that restarts after each crash delivers every event except the one that crashes it', async () => {
   const { database, rig, start } = await setUpProcess({ passSeconds: 20, leaseSeconds: 9, requestTimeoutMs: 3000 })
   await database.query(insertEvents([0, 1, 2, 3, 4, 5]))
   let relay = start()

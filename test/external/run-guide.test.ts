@@ -20,7 +20,7 @@ it.each([
   ['pg', startPostgres],
   ['mysql2', startMysql],
 ] as const)(
-  'the guide delivers an event in a fresh project with %s and no AWS credentials',
+  'following run-as-a-process.md delivers an event in a fresh project with %s and no AWS credentials',
   async (driver, startServer) => {
     const server = await startServer()
     onTestFinished(() => server.stop())

@@ -50,7 +50,7 @@ describe('the alarm topic', () => {
   })
 })
 
-describe("a user's alarm topic", () => {
+describe('a topic passed as alarms.topic', () => {
   const forCloudWatch = { Effect: 'Allow', Principal: { Service: 'cloudwatch.amazonaws.com' } }
 
   it('grants CloudWatch access in the topic policy and the key policy', () => {
@@ -65,7 +65,7 @@ describe("a user's alarm topic", () => {
     expect(getWarningIds(stack)).toEqual([])
   })
 
-  it('keeps its default policy', () => {
+  it('gets no topic policy if the app has not defined one', () => {
     const stack = otherStack()
     resolveAlarmTopic(stack, 'Alarms', { topic: new Topic(stack, 'Topic') })
 

@@ -123,8 +123,8 @@ describe('npx cdk synth', () => {
   )
 })
 
-describe('the app', { timeout: 300_000 }, () => {
-  it('explains the placeholder on stderr, which every cdk command shows', async () => {
+describe('the CDK app', { timeout: 300_000 }, () => {
+  it('suggests -c config=FILE on stderr if the configuration has placeholder ARNs', async () => {
     const { code, stderr } = await runApp({ config: 'examples/config/existing-cluster.json' })
 
     expect(code).toBe(0)
@@ -157,28 +157,28 @@ describe('the app', { timeout: 300_000 }, () => {
   })
 })
 
-describe('configuration errors of the CDK app', { timeout: 300_000 }, () => {
+describe('the CDK app with an invalid configuration', { timeout: 300_000 }, () => {
   const buildErrorResult = (reason: string) => ({ code: 1, stdout: '', stderr: `Configuration error: ${reason}\n` })
 
-  it('an invalid property exits with 1 and a one-line error', async () => {
+  it('exits with 1 and a one-line error if the profile is unknown', async () => {
     expect(await runApp({ config: { ...exampleConfig(), profile: 'fast' } })).toEqual(
       buildErrorResult('profile must be one of "continuous", "drain", "on-demand". Received: "fast"'),
     )
   })
 
-  it('a missing configuration exits with 1 and a one-line error', async () => {
+  it('exits with 1 and a one-line error if -c config is not set', async () => {
     expect(await runApp({})).toEqual(
       buildErrorResult('config is not set. Specify a configuration file: npx --no-install cdk synth -c config=FILE'),
     )
   })
 
-  it('a file that does not exist exits with 1 and a one-line error', async () => {
+  it('exits with 1 and a one-line error if the file does not exist', async () => {
     expect(await runApp({ config: 'nowhere.json' })).toEqual(
       buildErrorResult('nowhere.json: the file cannot be read (ENOENT)'),
     )
   })
 
-  it('a file that is not JSON exits with 1 and a one-line error', async () => {
+  it('exits with 1 and a one-line error if the file is not valid JSON', async () => {
     const file = path.join(folder, 'broken.json')
     writeFileSync(file, '{ "installation": ')
     const { code, stderr } = await runApp({ config: file })

@@ -23,7 +23,7 @@ const { destinations } = JSON.parse(/```json([^`]+)/.exec(guide)![1]!) as {
 const configured = destinations.bus
 const { eventBusArn } = configured
 
-it("the guide's destination lets the relay publish to the bus and use the key only for that bus", () => {
+it("the relay's EventBridge and KMS permissions for an eventbridgev2 destination are limited to that bus", () => {
   const keyArn = 'arn:aws:kms:eu-central-1:111122223333:key/bus'
   const template = exampleTemplate({
     destinations: { bus: { ...configured, keyArn, format: 'raw' } },
@@ -50,7 +50,7 @@ it("the guide's destination lets the relay publish to the bus and use the key on
   expect(settings).toEqual({ bus: { type: 'eventbridgev2', eventBusArn, format: 'raw' } })
 })
 
-it("an app with a Custom Event Bus and the guide's subscriber needs a VPC endpoint and has no canary", () => {
+it('the example in custom-event-bus.md synthesizes with notices about the VPC endpoint and the canary', () => {
   const stack = otherStack()
   const bus = new CfnEventBus(stack, 'Orders', { name: 'orders' })
   const vpc = isolatedVpc(stack)
@@ -104,7 +104,7 @@ it('eventBusV2 rejects a classic bus and suggests eventBus', () => {
   }
 })
 
-it('eventBusV2 rejects an encrypted bus without its key', () => {
+it('eventBusV2 rejects an encrypted bus if the key option is missing', () => {
   const encrypted = createEncryptedBus()
 
   expect(() => OutboxDestination.eventBusV2(encrypted)).toThrow('OutboxDestination.eventBusV2.key is missing')
@@ -114,7 +114,7 @@ it('eventBusV2 rejects an undefined bus', () => {
   expect(() => OutboxDestination.eventBusV2(undefined as never)).toThrow('expects a CfnEventBus')
 })
 
-it('a bus in another region is rejected', () => {
+it('an eventbridgev2 destination in another region is rejected', () => {
   const bus = { ...configured, eventBusArn: eventBusArn.replace('eu-central-1', 'us-east-1') }
   expect(String(catchExampleError({ destinations: { bus }, routes: undefined }))).toContain('us-east-1')
 })

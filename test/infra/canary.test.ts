@@ -68,7 +68,7 @@ describe('the canary of a bus in the same account', () => {
     ])
   })
 
-  it('lets only that rule invoke its function, without retries or queued invocations', () => {
+  it('has a function that the EventBridge rule can invoke, with retries disabled', () => {
     const { Principal, SourceArn, FunctionName } = resource(
       withCanary(),
       'AWS::Lambda::Permission',
@@ -84,7 +84,7 @@ describe('the canary of a bus in the same account', () => {
     })
   })
 
-  it('matches the unwrapped payload if the format is raw', () => {
+  it('has a rule that matches the unwrapped payload if the format is raw', () => {
     const template = withCanary({
       destinations: { bus: { type: 'eventbridge', eventBusArn: busArn, format: 'raw' } },
       routes: [],
@@ -98,15 +98,15 @@ describe('the canary of a bus in the same account', () => {
   const getSchedule = (changes?: Readonly<Record<string, unknown>>) =>
     resource(withCanary(changes), 'AWS::Scheduler::Schedule', 'OutboxCanarySchedule')
 
-  it('is written every five minutes by default', () => {
+  it('runs every five minutes by default', () => {
     expect(getSchedule().Properties.ScheduleExpression).toBe('rate(5 minutes)')
   })
 
-  it('is written at the configured interval', () => {
+  it('runs every minute if canaryMinutes is 1', () => {
     expect(getSchedule({ canaryMinutes: 1 }).Properties.ScheduleExpression).toBe('rate(1 minute)')
   })
 
-  it('is scheduled after the monitor so that it does not run before the migration', () => {
+  it("has a schedule that CloudFormation creates after the monitor's schedule", () => {
     const monitor = Object.keys(getResourcesByType(withCanary(), 'AWS::Scheduler::Schedule')).find((id) =>
       id.includes('Monitor'),
     )
@@ -114,7 +114,7 @@ describe('the canary of a bus in the same account', () => {
     expect(getSchedule().DependsOn).toContain(monitor)
   })
 
-  it("passes the bus's destination name to its function", () => {
+  it('receives the destination name in OUTBOX_CANARY_DESTINATIONS', () => {
     expect(getFunctionEnvironment(withCanary(), 'OutboxCanaryFunction')).toMatchObject({
       OUTBOX_CANARY_DESTINATIONS: '["bus"]',
     })
@@ -134,7 +134,7 @@ describe('the canary of a bus in the same account', () => {
       id.startsWith('OutboxUsersCanary'),
     )
 
-  it('is created with a user secret if it is enabled', () => {
+  it('has a function, schedule, rule, alarm and database secret if canary is "on"', () => {
     expect(countCanaryResources(withCanary())).toEqual(ONE_OF_EACH)
     expect(findCanarySecrets(withCanary())).toHaveLength(1)
   })
@@ -155,7 +155,7 @@ describe('the canary of a bus in the same account', () => {
     expect(countCanaryResources(Template.fromStack(stack))).toEqual(NO_RESOURCES)
   })
 
-  it('uses one function to monitor buses that are added later', () => {
+  it('uses one function for all buses added with addDestination', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildCanaryProps(stack, { routes: [] }))
 
@@ -194,7 +194,7 @@ describe('the canary of a bus in another account', () => {
     expect(Annotations.fromStack(quiet).findWarning('*', Match.stringLikeRegexp('canary'))).toEqual([])
   })
 
-  it("is off, with a warning, if the bus's account is unknown", () => {
+  it('is disabled with a warning if the stack has no env to compare accounts with', () => {
     const stack = new Stack(temporaryApp(), 'anywhere')
     const bus = EventBus.fromEventBusArn(stack, 'Bus', busArn)
     new OutboxRelay(stack, 'Outbox', buildCanaryProps(stack, { destinations: { bus } }))
@@ -206,7 +206,7 @@ describe('the canary of a bus in another account', () => {
   })
 })
 
-describe('the interval of the canary', () => {
+describe('canaryInterval', () => {
   const getValidationMessage = (changes: Partial<OutboxRelayProps>): string => {
     const stack = otherStack()
     try {

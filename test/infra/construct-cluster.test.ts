@@ -53,34 +53,37 @@ const createOutbox = (
 ): OutboxRelay =>
   new OutboxRelay(stack, 'Outbox', { cluster, destinations: { orders: new Queue(stack, 'Queue') }, ...changes })
 
-describe('a cluster in the same app', () => {
+describe('OutboxRelay with a cluster in the same app', () => {
   it.each([
     ['PostgreSQL', DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_17_9 })],
     ['MySQL', DatabaseClusterEngine.auroraMysql({ version: AuroraMysqlEngineVersion.VER_3_08_0 })],
-  ])('provides its ARN, secret and database for %s and is created before the migration', (_, engine) => {
-    const stack = otherStack()
-    createOutbox(stack, createCluster(stack, { engine }))
-    const template = Template.fromStack(stack)
-    const environment = getFunctionEnvironment(template, 'OutboxMigrateFunction')
+  ])(
+    'migrates the %s cluster using its ARN, secret and default database once the writer instance exists',
+    (_, engine) => {
+      const stack = otherStack()
+      createOutbox(stack, createCluster(stack, { engine }))
+      const template = Template.fromStack(stack)
+      const environment = getFunctionEnvironment(template, 'OutboxMigrateFunction')
 
-    expect(environment).toMatchObject({
-      OUTBOX_DATABASE: 'shop',
-      OUTBOX_SECRET_ARN: { Ref: expect.stringMatching(/^DatabaseSecretAttachment/) as string },
-    })
-    expect(JSON.stringify(environment.OUTBOX_CLUSTER_ARN)).toMatch(/:cluster:",\{"Ref":"Database/)
+      expect(environment).toMatchObject({
+        OUTBOX_DATABASE: 'shop',
+        OUTBOX_SECRET_ARN: { Ref: expect.stringMatching(/^DatabaseSecretAttachment/) as string },
+      })
+      expect(JSON.stringify(environment.OUTBOX_CLUSTER_ARN)).toMatch(/:cluster:",\{"Ref":"Database/)
 
-    const { DependsOn } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
-    expect(DependsOn).toContainEqual(expect.stringMatching(/^DatabaseWriter/))
-  })
+      const { DependsOn } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
+      expect(DependsOn).toContainEqual(expect.stringMatching(/^DatabaseWriter/))
+    },
+  )
 
-  it('can host the outbox in a non-default database', () => {
+  it("uses databaseName instead of the cluster's default database", () => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack), { databaseName: 'billing' })
 
     expect(getFunctionEnvironment(Template.fromStack(stack), 'OutboxRelayFunction').OUTBOX_DATABASE).toBe('billing')
   })
 
-  it('can have its Data API enabled by a grant after the outbox is created', () => {
+  it('accepts a cluster whose Data API is enabled later by grantDataApiAccess', () => {
     const stack = otherStack()
     const cluster = createCluster(stack, { enableDataApi: undefined })
     createOutbox(stack, cluster)
@@ -91,7 +94,7 @@ describe('a cluster in the same app', () => {
     Template.fromStack(stack).hasResourceProperties('AWS::RDS::DBCluster', { EnableHttpEndpoint: true })
   })
 
-  it('causes a warning if polling prevents it from pausing', () => {
+  it('warns if the continuous profile prevents the cluster from auto-pausing', () => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack, { serverlessV2MinCapacity: 0 }))
 
@@ -106,7 +109,7 @@ describe('a cluster in the same app', () => {
     ['a warning if the relay runs every 10 minutes', 30, 10, ['tickKeepsClusterAwake']],
     ['a warning if the relay runs every 30 minutes', 30, 30, ['tickKeepsClusterAwake']],
     ['no warning if the relay runs every 60 minutes', 30, 60, []],
-  ])('that pauses after 30 minutes causes %s', (_, delay, tick, expected) => {
+  ])('with a 30-minute auto-pause delay, emits %s', (_, delay, tick, expected) => {
     const stack = otherStack()
     const cluster = createCluster(stack, {
       serverlessV2MinCapacity: 0,
@@ -121,7 +124,7 @@ describe('a cluster in the same app', () => {
     ['a warning if a MySQL migration uses the Data API', {}, true],
     ['no Data API warning if a MySQL migration connects directly', { connection: 'direct-migration' }, false],
     ['no Data API warning if a MySQL schema is managed elsewhere', { schemaManagement: 'managed-elsewhere' }, false],
-  ])('causes %s', (_, changes, isWarned) => {
+  ])('emits %s', (_, changes, isWarned) => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack, { engine: mysql('8.0.mysql_aurora.3.08.0') }), changes)
 
@@ -131,7 +134,7 @@ describe('a cluster in the same app', () => {
   it.each([
     ['can pause and the outbox uses the drain profile', 0, 'drain'],
     ['never pauses and the outbox uses the continuous profile', 0.5, 'continuous'],
-  ] as const)('causes no warning if it %s', (_, serverlessV2MinCapacity, profile) => {
+  ] as const)('emits no warning if the cluster %s', (_, serverlessV2MinCapacity, profile) => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack, { serverlessV2MinCapacity }), { profile })
 
@@ -139,8 +142,8 @@ describe('a cluster in the same app', () => {
   })
 })
 
-describe('an imported cluster', () => {
-  it("uses its imported secret and the outbox's databaseName", () => {
+describe('OutboxRelay with an imported cluster', () => {
+  it("passes the cluster's ARN, its secret and databaseName to the migrate function", () => {
     const stack = otherStack()
     createOutbox(stack, importCluster(stack), { databaseName: 'shop' })
 
@@ -152,7 +155,7 @@ describe('an imported cluster', () => {
   })
 })
 
-describe('a cluster specified by ARN', () => {
+describe('OutboxRelay with a cluster specified by ARN', () => {
   const buildClusterProps = (stack: Stack) => ({
     clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:shop',
     secret: new Secret(stack, 'Secret'),
@@ -178,7 +181,7 @@ describe('a cluster specified by ARN', () => {
     )
   })
 
-  it('rejects two different database names', () => {
+  it('rejects a databaseName that differs from cluster.database', () => {
     const stack = otherStack()
     const cluster = buildClusterProps(stack)
 
@@ -267,7 +270,7 @@ const mysql = (version: string): DatabaseClusterProps['engine'] =>
 const postgres = (version: string): DatabaseClusterProps['engine'] =>
   DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.of(version, version.slice(0, 2)) })
 
-describe('the Data API compatibility checks', () => {
+describe('Data API compatibility', () => {
   it.each<[string, string, Partial<DatabaseClusterProps>]>([
     [
       'a db.t3.medium writer',
@@ -281,12 +284,12 @@ describe('the Data API compatibility checks', () => {
     ],
     ['PostgreSQL 13.9', '13.9 does not support the Data API. Use 13.11', { engine: postgres('13.9') }],
     ['PostgreSQL 12.22', '12.22 does not support the Data API', { engine: postgres('12.22') }],
-  ])('reject a cluster with %s', (_, message, changes) => {
+  ])('synthesis rejects a cluster with %s', (_, message, changes) => {
     const stack = otherStack()
     expect(() => createOutbox(stack, createCluster(stack, changes))).toThrow(message)
   })
 
-  it('warn about an unsupported reader that a failover could promote', () => {
+  it('synthesis warns about an unsupported reader instance that a failover could promote', () => {
     const stack = otherStack()
     createOutbox(
       stack,
@@ -296,14 +299,14 @@ describe('the Data API compatibility checks', () => {
     expect(getWarningIds(stack)).toEqual(['readerWithoutDataApi'])
   })
 
-  it('only warn if an imported cluster has an unsupported version', () => {
+  it('synthesis warns instead of failing if an imported cluster has an unsupported version', () => {
     const stack = otherStack()
     createOutbox(stack, importCluster(stack, { engine: postgres('15.2') }), { databaseName: 'shop' })
 
     expect(getWarningIds(stack)).toEqual(['versionWithoutDataApi'])
   })
 
-  it('let the stack create Aurora MySQL 8.4, with its own parameter family', () => {
+  it('cluster.create accepts Aurora MySQL 8.4 and uses the aurora-mysql8.4 parameter family', () => {
     const template = exampleTemplate({
       cluster: { database: 'shop', create: { engine: 'aurora-mysql', engineVersion: '8.4.mysql_aurora.8.4.7' } },
     })
@@ -314,7 +317,7 @@ describe('the Data API compatibility checks', () => {
   })
 })
 
-describe('the rules that depend on the engine', () => {
+describe('the engine-specific name checks', () => {
   /** Creates an outbox in a separate database for each name, and returns the warnings. */
   function install(engine: DatabaseClusterProps['engine'] | undefined, ...names: readonly string[]): readonly string[] {
     const stack = otherStack()

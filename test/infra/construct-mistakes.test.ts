@@ -8,7 +8,7 @@ import { OutboxDestination, OutboxRelay, type OutboxRelayProps } from '../../lib
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { exampleStack, otherStack, buildOutboxProps, resource } from './synthesis.js'
 
-describe("the construct's props", () => {
+describe('OutboxRelay prop validation', () => {
   const mistakes: readonly (readonly [mistake: string, changes: Partial<OutboxRelayProps>, message: string])[] = [
     [
       'a schedule interval of 90 seconds',
@@ -97,7 +97,7 @@ describe("the construct's props", () => {
   })
 })
 
-describe("the construct's props in plain JavaScript", () => {
+describe('OutboxRelay prop validation without type checking', () => {
   const secretArn = 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop-a1B2c3'
   const { cluster, destinations } = buildOutboxProps(otherStack(), {})
   const allowed = 'Valid properties: installation, cluster, databaseName, destinations, routes'
@@ -191,7 +191,7 @@ describe("the construct's props in plain JavaScript", () => {
     )
   })
 
-  it("a plain ARN is rejected as the secret of a service's database user", () => {
+  it('grantWrite rejects an ARN string instead of a CDK secret', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
     const service = new Role(stack, 'Service', { assumedBy: new ServicePrincipal('ecs-tasks.amazonaws.com') })
@@ -269,7 +269,7 @@ describe('synthesis', () => {
     ])
   })
 
-  it('never suggests a route that would divert events from another destination to a FIFO queue', () => {
+  it("keeps a route's event type and destinations when it suggests onFailure for a FIFO queue", () => {
     const stack = otherStack()
     const routes = [
       { eventType: 'Order*', to: ['bus', 'shipping'] },

@@ -16,7 +16,7 @@ import {
   getWarningIds,
 } from './synthesis.js'
 
-describe("the construct in a user's stack", () => {
+describe('the OutboxRelay construct', () => {
   it('configures queues, topics and buses as destinations, including access to their KMS keys', () => {
     const stack = otherStack()
     const key = new Key(stack, 'Key')
@@ -103,7 +103,7 @@ describe("the construct in a user's stack", () => {
     expect(outbox.backlogAlarms.get('bus')?.node.path).toBe('shop/Outbox/BacklogAgeAlarm-bus')
   })
 
-  it('configures and grants access to a destination added later unless its name is already used', () => {
+  it('configures and grants access to a queue passed to addDestination unless the name is taken', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(
       stack,
@@ -142,7 +142,7 @@ describe("the construct in a user's stack", () => {
     })
   })
 
-  it('validates the name and region of a destination that is added later', () => {
+  it('rejects an invalid name or another region in addDestination', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
     const add = (name: string, region = 'eu-central-1') => {
@@ -172,7 +172,7 @@ describe("the construct in a user's stack", () => {
     expect(synth).toThrow(/\[shop\/None\] destinations is empty\. Add at least one/)
   })
 
-  it('exposes each metric with a suitable statistic', () => {
+  it('exposes each metric with its default statistic, period and dimensions', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
     const metricSummaries = [
@@ -196,7 +196,7 @@ describe("the construct in a user's stack", () => {
     ])
   })
 
-  it('rejects a metric that would never have data', () => {
+  it("throws from metric() if the destination option does not match the metric's dimensions", () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
 
@@ -235,7 +235,7 @@ describe("the construct in a user's stack", () => {
     expect(monitor.Properties.ReservedConcurrentExecutions).toBeUndefined()
   })
 
-  it('creates no migration and grants no DDL if the schema is managed elsewhere', () => {
+  it('creates no migrate function or permissions if schemaManagement is managed-elsewhere', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { schemaManagement: 'managed-elsewhere' }))
     expect(outbox.migrateFunction).toBeUndefined()

@@ -127,7 +127,7 @@ describe('the Consumer lag alarm', () => {
     )
   })
 
-  it("rejects a threshold that is not below a created queue's retention period", () => {
+  it("requires a lagThresholdSeconds below the queue's retention period", () => {
     const destinations = { mail: { type: 'sqs', create: { lagThresholdSeconds: 86_400, retentionDays: 1 } } }
 
     expect(() => exampleStack({ destinations, routes: [] })).toThrow(
@@ -237,7 +237,7 @@ it('the default lag threshold is accepted even if a property injector sets a sho
   )
 })
 
-it("synthesis mentions a handler that keeps Lambda's default timeout", () => {
+it('ConsumerQueue adds an info message if its handler has no explicit timeout', () => {
   const getTimeoutMessages = (changes: object) =>
     getSynthesisMessages(synthesizeConsumer((stack) => ({ handler: createFunction(stack, changes) })).stack).filter(
       (message) => message.includes('timeout'),
@@ -254,7 +254,7 @@ it.each<[string, (stack: Stack) => object, number]>([
   ['a FIFO queue', fifo, 1],
   ['a standard queue that subscribes to a FIFO topic', (stack) => ({ ...fifo(stack), order: 'standard' }), 10],
   ['a FIFO queue with a batchSize', (stack) => ({ ...fifo(stack), batchSize: 4 }), 4],
-])('the event source mapping uses the appropriate batch size for %s', (_, buildOverrides, size) => {
+])("ConsumerQueue sets the event source mapping's BatchSize for %s", (_, buildOverrides, size) => {
   const { Properties } = resource(
     synthesizeConsumer(buildOverrides).template,
     'AWS::Lambda::EventSourceMapping',
@@ -291,7 +291,7 @@ it.each<[string, (stack: Stack) => object, RegExp]>([
     (stack) => ({ from: importTopic(stack, 'us-east-1') }),
     /topic in us-east-1, but the dead-letter queue is in eu-central-1.*topicInOtherRegion/,
   ],
-])('synthesis warns about %s', (_, buildOverrides, warning) => {
+])('ConsumerQueue warns about %s', (_, buildOverrides, warning) => {
   expect(getWarnings(synthesizeConsumer(buildOverrides).stack)).toEqual([expect.stringMatching(warning)])
 })
 
@@ -313,11 +313,11 @@ it.each<[string, (stack: Stack) => object]>([
     'a topic whose ARN is known only at deployment',
     (stack) => ({ from: Topic.fromTopicArn(stack, 'Imported', Fn.importValue('orders')), order: 'standard' }),
   ],
-])('synthesis accepts %s without a warning', (_, buildOverrides) => {
+])('ConsumerQueue accepts %s without a warning', (_, buildOverrides) => {
   expect(getWarningIds(synthesizeConsumer(buildOverrides).stack)).toEqual([])
 })
 
-it("synthesis warns if a function's queues together exceed a reserved concurrency that is set later", () => {
+it("ConsumerQueue warns if the total maxConcurrency of a function's queues exceeds its reserved concurrency", () => {
   const stack = otherStack()
   const handler = createFunction(stack)
   for (const id of ['First', 'Second']) {
@@ -387,11 +387,11 @@ it.each<[string, string, (stack: Stack) => object]>([
     'handler is the alias or version shop/Stock/CurrentVersion',
     (stack) => ({ handler: createFunction(stack).currentVersion }),
   ],
-])('synthesis rejects %s', (_, message, buildOverrides) => {
+])('ConsumerQueue rejects %s', (_, message, buildOverrides) => {
   expect(() => synthesizeConsumer(buildOverrides)).toThrow(message)
 })
 
-it('the outbox rejects an alarm topic in another region', () => {
+it('OutboxRelay rejects an alarms.topic in another region', () => {
   const stack = otherStack()
   const props = buildOutboxProps(stack, { alarms: { topic: importTopic(stack, 'us-east-1') } })
 
@@ -400,7 +400,7 @@ it('the outbox rejects an alarm topic in another region', () => {
   )
 })
 
-it('the default value of a pending lookup can be in any region', () => {
+it('ConsumerQueue skips the region check for the placeholder ARN of an unresolved CDK context lookup', () => {
   const lookUp = (stack: Stack, service: string, name: string) =>
     StringParameter.valueFromLookup(stack, `/shop/${service}`, `arn:aws:${service}:us-east-1:111122223333:${name}`)
   const { template } = synthesizeConsumer((stack) => ({

@@ -46,7 +46,7 @@ describe('a cluster that the stack creates', () => {
   it.each([
     ['aurora-postgresql', 'rds.logical_replication', '1'],
     ['aurora-mysql', 'binlog_format', 'ROW'],
-  ])('enables the log for Debezium on %s only on request', (engine, parameter, value) => {
+  ])('enables change data capture on %s only if logicalReplication is "on"', (engine, parameter, value) => {
     const getParameters = (template: Template): unknown =>
       resource(template, 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties.Parameters
     const off = getParameters(synthesizeCluster({ engine }))
@@ -128,7 +128,7 @@ describe('a cluster that the stack creates', () => {
     })
   })
 
-  it('keeps row data out of its logs and requires TLS', () => {
+  it('uses terse error logging and requires TLS', () => {
     expect(
       resource(synthesizeCluster(), 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties.Parameters,
     ).toEqual({
@@ -145,7 +145,7 @@ describe('a cluster that the stack creates', () => {
     expect(DependsOn).toEqual(expect.arrayContaining(instances))
   })
 
-  it('is named in the outputs, with its secret', () => {
+  it('adds the ClusterArn and MasterSecretArn stack outputs', () => {
     const outputs = synthesizeCluster().findOutputs('*')
 
     expect(outputs).toHaveProperty('ClusterArn')
@@ -236,7 +236,7 @@ describe('the network of a cluster that the stack creates', () => {
     template.hasResourceProperties('AWS::EC2::SecurityGroup', { VpcId: 'vpc-0123456789abcdef0' })
   })
 
-  it('needs no credentials at synthesis, even where account and region are known', () => {
+  it('needs no CDK context lookup, even if the account and region are known', () => {
     const app = temporaryApp()
     const config = parseStackConfig({ ...exampleConfig(), cluster: { create: {}, database: 'orders' } })
     const env = { account: '111122223333', region: 'eu-central-1' }

@@ -125,7 +125,7 @@ describe('a topic that the stack creates', () => {
     ])
   })
 
-  it('can be FIFO, with throughput for each message group', () => {
+  it('is a high-throughput FIFO topic if order is "fifo"', () => {
     const [topic] = Object.values(
       getCreatedResources(withDestination({ type: 'sns', create: { order: 'fifo' } }), 'AWS::SNS::Topic'),
     )
@@ -194,7 +194,7 @@ it('a created queue has an alarm that fires while its dead-letter queue holds a 
   expect(evaluate(alarm, [1, 0], 'ALARM')).toBe('OK')
 })
 
-describe('the alarms of dead-letter queues in several stacks', () => {
+describe('addDeadLetterAlarm with multiple stacks', () => {
   function createShop() {
     const app = temporaryApp()
     const stack = new Stack(app, 'Shop')
@@ -212,7 +212,7 @@ describe('the alarms of dead-letter queues in several stacks', () => {
     return { app, stack, topic, outbox, subscribe }
   }
 
-  it("stay in the outbox's stack, unless that would make a cycle", () => {
+  it("creates the alarm in the outbox's stack unless that would cause a dependency cycle", () => {
     const { app, stack, topic, outbox, subscribe } = createShop()
     const [unrelated, busConsumer, topicConsumer, declared] = ['Unrelated', 'OfBus', 'OfTopic', 'Declared'].map(
       (id) => new Stack(app, id),
@@ -240,7 +240,7 @@ describe('the alarms of dead-letter queues in several stacks', () => {
     Template.fromStack(busConsumer).resourcePropertiesCountIs('AWS::CloudWatch::Alarm', { Namespace: 'AWS/SQS' }, 2)
   })
 
-  it("explain the dependency cycle if the consumer's stack subscribes afterward", () => {
+  it("explains the dependency cycle if the consumer's stack subscribes after the call", () => {
     const { app, outbox, subscribe } = createShop()
     const consumer = new Stack(app, 'Consumer')
     outbox.addDeadLetterAlarm('bus', new Queue(consumer, 'Dead'))

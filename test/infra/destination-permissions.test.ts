@@ -10,7 +10,7 @@ import { buildDatabasePermissions } from '../../lib/construct/permissions.js'
 import { OutboxDestination, OutboxRelay } from '../../lib/index.js'
 import { otherStack, policyStatements, buildOutboxProps, resource, userSecretArn, getWarningIds } from './synthesis.js'
 
-describe('a KMS alias', () => {
+describe('IAM statements for encrypted queues, topics and secrets', () => {
   const stack = otherStack()
   const prefix = 'arn:aws:kms:eu-central-1:111122223333'
   const key = new Key(stack, 'Key')
@@ -23,7 +23,7 @@ describe('a KMS alias', () => {
     ['created by the app', key.addAlias('shop'), { resources: [key.keyArn] }],
     ['imported by name', Alias.fromAliasName(stack, 'ByName', 'alias/shop'), byCondition],
     ['imported by ARN', Key.fromKeyArn(stack, 'ByArn', `${prefix}:alias/shop`), byCondition],
-  ])('%s grants access to its target key for queues, topics and secrets', (id, alias, expected) => {
+  ])('grant access to the key behind a KMS alias that is %s', (id, alias, expected) => {
     const secret = Secret.fromSecretAttributes(stack, `Secret ${id}`, {
       secretCompleteArn: userSecretArn('Shop'),
       encryptionKey: alias,
@@ -41,7 +41,7 @@ describe('a KMS alias', () => {
   })
 })
 
-it('destinations that the app creates in another account allow the relay without replacing its role', () => {
+it("cross-account destinations grant access to the relay's role by tag instead of by name", () => {
   const stack = otherStack()
   const billing = new Stack(stack.node.root, 'billing', { env: { account: '444455556666', region: stack.region } })
   const bus = new EventBus(billing, 'Bus', { eventBusName: 'billing' })

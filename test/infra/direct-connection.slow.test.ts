@@ -110,7 +110,7 @@ describe('a direct connection', () => {
     )
   })
 
-  it('reaches an Aurora T instance in another stack from the specified security groups', () => {
+  it('gets an ingress rule for each of securityGroups if the cluster is in another stack', () => {
     const data = otherStack()
     const vpc = new Vpc(data, 'Vpc', { availabilityZones: ['eu-central-1a', 'eu-central-1b'] })
     const engine = DatabaseClusterEngine.auroraMysql({ version: AuroraMysqlEngineVersion.VER_3_08_0 })
@@ -143,7 +143,7 @@ describe('a direct connection', () => {
     expect(findNatMessage(stack)).toBeUndefined()
   })
 
-  it("can be enabled for only the migration without replacing a created cluster's resources", () => {
+  it('is used only by the migrate function with direct-migration, leaving other resources unchanged', () => {
     const cluster = { database: 'shop', create: { engine: 'aurora-mysql' } }
     const stack = exampleStack({ cluster, connection: 'direct-migration' })
     const template = lintedTemplate(stack, 'migration')
@@ -163,12 +163,12 @@ describe('a direct connection', () => {
     expect(idsAndProperties(template)).toEqual(expect.arrayContaining([...before]))
   })
 
-  it('serves all functions in the VPC of a new cluster', () => {
+  it('gives the relay a postgres:// URL for a cluster that the stack creates', () => {
     const stack = exampleStack({ cluster: { create: {}, database: 'shop' }, connection: 'direct', tracing: 'on' })
     expect(getDatabaseUrl(lintedTemplate(stack, 'new-cluster'), 'Relay')).toContain('postgres://')
   })
 
-  it('distinguishes databases by address and warns if no VPC is configured', () => {
+  it('without a VPC causes a warning but still detects two outboxes in the same database', () => {
     const stack = otherStack()
     const secret = new Secret(stack, 'Secret')
     const install = (id: string, host: string): OutboxRelay =>
@@ -184,7 +184,7 @@ describe('a direct connection', () => {
   })
 })
 
-describe("a service's security group", () => {
+describe('the securityGroups prop', () => {
   function synthesizeWithGroups(count: number, allowAllOutbound: boolean): Template {
     const stack = otherStack()
     const importGroup = (id: string) => SecurityGroup.fromSecurityGroupId(stack, id, id, { allowAllOutbound })
@@ -200,7 +200,7 @@ describe("a service's security group", () => {
     (resource(template, 'AWS::Lambda::Function', 'OutboxRelay').Properties.VpcConfig as Record<string, unknown>)
       .SecurityGroupIds
 
-  it('has its rules retained on deletion while the functions get a separate group with separate rules', () => {
+  it("retains an imported group's rules on deletion, unlike those of the outbox's own group", () => {
     const template = synthesizeWithGroups(1, false)
     const outboxGroupId = { 'Fn::GetAtt': [expect.stringMatching(/^OutboxNetworkSecurityGroup/), 'GroupId'] }
     expect(getSecurityGroupIds(template)).toEqual(['sg-00000000', outboxGroupId])
@@ -220,14 +220,14 @@ describe("a service's security group", () => {
     expect(JSON.stringify(getResourcesByType(template, 'AWS::EC2::SecurityGroup'))).not.toContain('0.0.0.0/0')
   })
 
-  it("is used without an additional group if the functions are at Lambda's limit of five", () => {
+  it("gets no additional group if it already has Lambda's maximum of five", () => {
     expect(getSecurityGroupIds(synthesizeWithGroups(5, true))).toHaveLength(5)
   })
 })
 
 describe('an RDS Proxy', () => {
   it.each([false, true])(
-    "gets the users' secrets, whose rotation no longer alternates users (IAM authentication: %s)",
+    "gets access to the functions' secrets, which use single-user rotation (IAM authentication: %s)",
     (iamAuth) => {
       const stack = otherStack()
       const cluster = createInstance(stack)
@@ -283,8 +283,8 @@ describe('an RDS Proxy', () => {
   })
 })
 
-describe('subnets without NAT', () => {
-  it('are reported as missing only the endpoints that the app never declares', () => {
+describe('the message about subnets without NAT', () => {
+  it('omits the VPC endpoints that the app declares, unless their private DNS is disabled', () => {
     const stack = otherStack()
     const vpc = isolatedVpc(stack)
     createOutbox(stack, { cluster: createInstance(stack, vpc) })
@@ -309,7 +309,7 @@ describe('subnets without NAT', () => {
         },
       }),
     ],
-  ])('are reported as needing these endpoints with the Data API and no migration: %s', (needs, changes) => {
+  ])('lists %s for a Data API deployment without a migration', (needs, changes) => {
     const stack = otherStack()
     new OutboxRelay(
       stack,

@@ -52,14 +52,14 @@ describe("the manual's JSON configuration examples", () => {
     .filter(([section]) => section !== PROCESS_SECTION && section !== LOCAL_SECTION)
     .flatMap(([section, text]) => parseExamples(text).map((example) => [section, example] as const))
 
-  it('are found in both the guides and the reference', () => {
+  it('examples are found in both the guides and the reference', () => {
     const pages = stackExamples.map(([section]) => section.split('#')[0])
 
     expect(pages).toContain('guide/webhooks.md')
     expect(pages).toContain('reference/configuration.md')
   })
 
-  it.each(stackExamples)('synthesize a stack in %s', (section, example) => {
+  it.each(stackExamples)('the example in %s synthesizes a stack', (section, example) => {
     const config = parseStackConfig(completeConfig(section, example))
 
     const template = Template.fromStack(new OutboxRelayStack(temporaryApp(), 'Example', { config }))
@@ -67,13 +67,13 @@ describe("the manual's JSON configuration examples", () => {
     template.hasResource('AWS::Scheduler::Schedule', {})
   })
 
-  it('configure a relay process in the process guide', () => {
+  it('the example in run-as-a-process.md is a valid configuration for outbox run', () => {
     const configs = parseExamples(sections.get(PROCESS_SECTION)!).map(parseProcessConfig)
 
     expect(configs).toHaveLength(1)
   })
 
-  it('configure the local stack in the repair guide', () => {
+  it('the example in repair-a-consumer.md is a valid configuration for outbox local', () => {
     const examples = parseExamples(sections.get(LOCAL_SECTION)!)
 
     const configs = examples.map((destinations) => readLocalConfig({ destinations } as Json))
@@ -89,7 +89,7 @@ describe('the documented timing ranges', () => {
     ['a request timeout of 7,999 ms with the default lease', { relay: { requestTimeoutMs: 7999 } }],
     ['a 30-second request timeout with a 49-second lease', { relay: { requestTimeoutMs: 30_000, leaseSeconds: 49 } }],
     ['an 11-second lease', { relay: { leaseSeconds: 11 } }],
-  ])('allow %s', (_, changes) => {
+  ])('synthesis accepts %s', (_, changes) => {
     expect(() => exampleStack(changes)).not.toThrow()
   })
 
@@ -100,7 +100,7 @@ describe('the documented timing ranges', () => {
       'from 1 to 13. For a longer interval, use the "drain" profile',
     ],
     ['a 10-second lease', { relay: { leaseSeconds: 10 } }, 'Reduce it or increase relay.leaseSeconds'],
-  ])('reject %s and suggest a fix', (_, changes, advice) => {
+  ])('synthesis rejects %s and suggests a fix', (_, changes, advice) => {
     expect(() => exampleStack(changes)).toThrow(advice)
   })
 })

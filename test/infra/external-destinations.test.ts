@@ -33,7 +33,7 @@ describe('brokers and webhooks in the configuration file', () => {
     template = Template.fromStack(stack)
   })
 
-  it('limit the relay to one MSK cluster and one topic', () => {
+  it("the relay's Kafka permissions are limited to one MSK cluster and one topic", () => {
     const buildMskArn = (type: string): string =>
       `arn:aws:kafka:eu-central-1:111122223333:${type}/main/11111111-2222-3333-4444-555555555555-2`
 
@@ -52,14 +52,14 @@ describe('brokers and webhooks in the configuration file', () => {
     ['secret:carrier', 'secretsmanager:GetSecretValue'],
     [secretArn, 'secretsmanager:GetSecretValue'],
     [keyArn, 'kms:Decrypt'],
-  ])('let only the relay read %s', (resource, Action) => {
+  ])("only the relay's role can use %s", (resource, Action) => {
     expect(findRoleStatements(template, 'OutboxRelay', resource)).toMatchObject([{ Action }])
     for (const other of ['Migrate', 'Monitor', 'Cleanup']) {
       expect(findRoleStatements(template, `Outbox${other}`, resource)).toEqual([])
     }
   })
 
-  it("pass a secret's ARN instead of its value", () => {
+  it("OUTBOX_DESTINATIONS contains a secret's ARN instead of its value", () => {
     const { audit } = JSON.parse(getFunctionEnvironment(template, 'OutboxRelayFunction').OUTBOX_DESTINATIONS!) as {
       readonly audit: unknown
     }
@@ -68,7 +68,7 @@ describe('brokers and webhooks in the configuration file', () => {
     expect(JSON.stringify(template)).not.toContain('{{resolve:')
   })
 
-  it('open each security group port only once', () => {
+  it('each security group gets one ingress rule per port', () => {
     expect(getIngressRules(template)).toEqual([
       'sg-0aaaaaaaaaaaaaaaa 5432',
       'sg-0bbbbbbbbbbbbbbbb 9096',
@@ -77,16 +77,16 @@ describe('brokers and webhooks in the configuration file', () => {
     ])
   })
 
-  it('report what a subnet without NAT cannot reach', () => {
+  it('synthesis lists the VPC endpoints and routes that subnets without NAT need', () => {
     expect(findNatMessage(stack)).toMatch(/^If .* for lambda, s3, secretsmanager, and a route to destinations.carrier$/)
   })
 
-  it('get a backlog alarm and graphs', () => {
+  it('each destination gets a backlog alarm and dashboard graphs', () => {
     expect([...stack.outbox.backlogAlarms.keys()]).toEqual(['stream', 'warehouse', 'carrier', 'audit', 'copy', 'feed'])
     expect(JSON.stringify(getResourcesByType(template, 'AWS::CloudWatch::Dashboard'))).toContain('carrier p99')
   })
 
-  it('do not get a canary', () => {
+  it('no canary function is created, even if canary is "on"', () => {
     expect(stack.outbox.canaryFunction).toBeUndefined()
   })
 
@@ -101,13 +101,13 @@ describe('brokers and webhooks in the configuration file', () => {
       /^network is missing, but destinations.one has a security group/,
       { ...scram, securityGroupId: 'sg-aaaaaaaa' },
     ],
-  ])('are rejected if they have %s', (_, message, one) => {
+  ])('a destination is rejected if it has %s', (_, message, one) => {
     expect(() => exampleStack({ destinations: { one }, routes: undefined })).toThrow(message)
   })
 })
 
 describe('brokers and webhooks in the construct', () => {
-  it('accept deploy-time addresses and a secret that is imported by name', () => {
+  it('ingress rules and permissions are created for deploy-time addresses and a secret imported by name', () => {
     const stack = otherStack()
     const vpc = isolatedVpc(stack)
     const { connections } = new SecurityGroup(stack, 'Broker', { vpc })
@@ -152,20 +152,20 @@ describe('brokers and webhooks in the construct', () => {
     ['a string as the secret', 'secret must be a CDK secret', { url, secret: 'hunter2' }],
     ['secretEnv', 'secretEnv is not a prop of OutboxDestination.webhook. Use secret', { url, secretEnv: 'KEY' }],
     ['a misspelled prop', 'Did you mean format?', { url, fromat: 'raw' }],
-  ])('reject %s without revealing credentials', (_, message, props) => {
+  ])('OutboxDestination.webhook rejects %s without revealing credentials', (_, message, props) => {
     const create = (): OutboxDestination => OutboxDestination.webhook(props as WebhookDestinationProps)
 
     expect(create).toThrow(message)
     expect(create).not.toThrow('hunter2')
   })
 
-  it("require a secret for Kafka's plain authentication", () => {
+  it('OutboxDestination.kafka requires a secret if auth is "plain"', () => {
     expect(() => OutboxDestination.kafka({ bootstrapServers: 'a:1', topic: 't', auth: 'plain' })).toThrow(
       /which requires secret$/,
     )
   })
 
-  it('cannot read credentials from an environment variable', () => {
+  it('OutboxRelay rejects a destination that sets secretEnv through fromSettings', () => {
     const stack = otherStack()
     const hook = OutboxDestination.fromSettings({ type: 'webhook', url, secretEnv: 'KEY' })
 

@@ -83,7 +83,7 @@ describe('the message that nothing subscribes to the alarm topic', () => {
   })
 })
 
-describe('the message about a partial ARN', () => {
+describe('the message that recommends fromSecretCompleteArn for a secret imported by name', () => {
   const useAsMasterSecret = (stack: Stack, secret: ISecret) =>
     createOutbox(stack, { cluster: { clusterArn, secret, database: 'shop' } })
   const importSecretByName = (stack: Stack, name: string) => Secret.fromSecretNameV2(stack, 'Login', name)
@@ -216,7 +216,7 @@ describe("the cluster's Data API setting", () => {
   })
 })
 
-describe('on/off props', () => {
+describe('the canary, dashboard and inbox props', () => {
   function synthesizeWithFlags(state: unknown) {
     const stack = otherStack()
     const interval = state === true || state === 'on' ? { canaryInterval: Duration.minutes(2) } : {}
@@ -236,7 +236,7 @@ describe('on/off props', () => {
     expect(Object.keys(getResourcesByType(template, 'AWS::CloudWatch::Dashboard'))).toHaveLength(dashboards)
   })
 
-  it('reject other values', () => {
+  it('reject the string "true"', () => {
     expect(() => synthesizeWithFlags('true')).toThrow('canary must be true or false. Received: "true"')
   })
 })

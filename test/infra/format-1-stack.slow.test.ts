@@ -45,7 +45,7 @@ it.each<[string, readonly string[]]>([
   ['AWS::RDS::DBSubnetGroup', []],
   ['AWS::EC2::VPC', []],
   ['AWS::EC2::Subnet', []],
-])('with legacy naming, no %s of a format 1 stack is replaced', (type, updated) => {
+])('upgrading a stack from commit 6b76a10 replaces no %s if the bus\'s naming is "legacy"', (type, updated) => {
   const getImmutableProperties = (template: Template): object =>
     Object.fromEntries(
       Object.entries(getResourcesByType(template, type)).map(([id, { Properties }]) => [
@@ -58,7 +58,7 @@ it.each<[string, readonly string[]]>([
   expect(getImmutableProperties(after)).toEqual(getImmutableProperties(before))
 })
 
-it('a bus without a naming setting is passed to the migration, which runs before the relay can use it', () => {
+it('a bus without create.naming is passed to the migration in OUTBOX_UNDECIDED_BUSES', () => {
   const [undecided, unique] = [synthesize(current, buildConfig()), synthesize(current, buildConfig('unique'))]
 
   expect(getResourcesByType(undecided, 'AWS::Events::EventBus')).toEqual(

@@ -19,7 +19,7 @@ const matchArn = (prefix: string): unknown => ({ 'Fn::GetAtt': [matchLogicalId(p
 const getFunctionProperties = (template: Template, id: string) =>
   resource(template, 'AWS::Lambda::Function', id).Properties
 
-test('a failed relay invocation is recorded and triggers the helper', () => {
+test('a failed relay invocation goes to both the FailedInvocations queue and the helper function', () => {
   const template = exampleTemplate()
   const relay = resource(template, 'AWS::Lambda::EventInvokeConfig', 'OutboxRelay')
 
@@ -30,7 +30,7 @@ test('a failed relay invocation is recorded and triggers the helper', () => {
   })
 })
 
-test('a failed helper invocation is only recorded', () => {
+test('a failed helper invocation goes only to the FailedInvocations queue', () => {
   const template = exampleTemplate()
 
   expect(resource(template, 'AWS::Lambda::EventInvokeConfig', 'OutboxHelper').Properties.DestinationConfig).toEqual({
@@ -58,7 +58,7 @@ test.each([
 test.each([
   ['uses that parameter when maxHelpers is 0', 0, { Ref: 'Memory' }],
   ['has 1,769 MB when maxHelpers is 1', 1, 1769],
-])("if the relay's memory is a parameter, the helper %s", (_, maxHelpers, expected) => {
+])('if relayMemory is a CloudFormation parameter, the helper %s', (_, maxHelpers, expected) => {
   const stack = otherStack()
   const relayMemory = Size.mebibytes(new CfnParameter(stack, 'Memory', { type: 'Number' }).valueAsNumber)
   const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { relayMemory, relay: { maxHelpers } }))

@@ -133,7 +133,7 @@ const buildCases = (rows: readonly Row[]) =>
 describe.each([
   ['bus', 'events.amazonaws.com'],
   ['topic', 'sns.amazonaws.com'],
-] as const)('a consumer of a %s', (source, service) => {
+] as const)('a ConsumerQueue that subscribes to a %s', (source, service) => {
   it.each(
     buildCases([
       ['a prop', '', '', 'info', 'refused'],
@@ -192,7 +192,7 @@ describe.each([
   })
 })
 
-describe('a consumer', () => {
+describe('a ConsumerQueue', () => {
   it('can decrypt with a key that is imported by alias', () => {
     const stack = otherStack()
     createConsumer(stack, 'bus', Alias.fromAliasName(stack, 'Key', 'alias/shop'))
@@ -213,7 +213,7 @@ describe('a consumer', () => {
     expect(getAllowedServices(key)).toEqual(['events.amazonaws.com'])
   })
 
-  it('passes its key on to an outbox that replays to its queue', () => {
+  it('has a KMS key that the relay can use if the queue is also a destination', () => {
     const stack = otherStack()
     createOutbox(stack, { destinations: { stock: createConsumer(stack, 'bus', new Key(stack, 'Key')).queue } })
 
@@ -221,7 +221,7 @@ describe('a consumer', () => {
     expect(getMessageLevels(stack, /key/)).toBe('')
   })
 
-  it('gets a warning if an injector gives its dead-letter queue a separate key', () => {
+  it('gets a warning if a property injector gives its dead-letter queue a separate KMS key', () => {
     const stack = otherStack()
     const inject = (originalProps: object) => ({ ...originalProps, encryption: QueueEncryption.KMS })
     cdk.PropertyInjectors.of(stack).add({ constructUniqueId: Queue.PROPERTY_INJECTION_ID, inject })
@@ -292,7 +292,7 @@ describe('a consumer', () => {
     expect(getMessageLevels(stack, /key/)).toBe(levels)
   })
 
-  it('can acknowledge the warning about its KMS key', () => {
+  it('gets no KMS key warning after the app acknowledges consumerQueueKey', () => {
     const stack = otherStack()
     const consumer = encrypt(stack, 'an aspect', keys['that AWS manages'](stack), () => createConsumer(stack, 'bus'))
     cdk.Annotations.of(consumer).acknowledgeWarning('aurora-outbox-relay:consumerQueueKey')
@@ -327,7 +327,7 @@ describe.each(['created', 'provided by the app'])('an alarm topic that is %s', (
   })
 })
 
-it("synthesis only checks an alarm topic's final key", () => {
+it("synthesis does not warn about an alarm topic's AWS managed key if an aspect replaces it", () => {
   const stack = otherStack()
   const key = new Key(stack, 'Own')
   key.grantEncryptDecrypt(new ServicePrincipal('cloudwatch.amazonaws.com'))
@@ -338,7 +338,7 @@ it("synthesis only checks an alarm topic's final key", () => {
   expect(getMessageLevels(stack, /key/)).toBe('')
 })
 
-describe('the destinations and the queue of failed invocations', () => {
+describe('KMS keys on destinations and the FailedInvocations queue', () => {
   const build = (stack: cdk.Stack, key?: IKey) =>
     createOutbox(stack, {
       destinations: {
@@ -355,7 +355,7 @@ describe('the destinations and the queue of failed invocations', () => {
       ['an aspect', 'info info info', 'info info info', 'info info info', ''],
       ['an escape hatch', 'info info info', 'info info info', 'info info info', ''],
     ]),
-  )('get %s', (_, { way, kind, keyIn, expected }) => {
+  )('synthesis emits %s', (_, { way, kind, keyIn, expected }) => {
     const stack = otherStack()
     encrypt(stack, way, keyIn(stack), (prop) => build(stack, prop))
     expect(getMessageLevels(stack, /destinations\.\w+ uses a KMS key set|failed invocations/)).toBe(expected)
@@ -367,7 +367,7 @@ describe('the destinations and the queue of failed invocations', () => {
   })
 
   it.each(['in the same stack', 'in an earlier stack', 'that is imported'] as const)(
-    'can use a key %s after the app adds the suggested grants',
+    'the grants that synthesis suggests let the functions use a key %s',
     (kind) => {
       const synthesize = (calls: readonly string[]) => {
         const stack = otherStack()
@@ -390,7 +390,7 @@ describe('the destinations and the queue of failed invocations', () => {
     },
   )
 
-  it('require a customer managed key if they are in another account', () => {
+  it('synthesis reports that a queue in another account needs a customer managed key', () => {
     const app = temporaryApp()
     const partner = new cdk.Stack(app, 'Partner', { env: { ...env, account: '444455556666' } })
     const queue = encrypt(
@@ -408,7 +408,7 @@ describe('the destinations and the queue of failed invocations', () => {
   it.each([
     ["an info message if a Custom Event Bus's overridden key is not passed to eventBusV2", 'not passed on', 'info'],
     ["no message if a Custom Event Bus's overridden key is passed to eventBusV2", 'passed on', ''],
-  ])('get %s', (_, state, level) => {
+  ])('synthesis emits %s', (_, state, level) => {
     const stack = otherStack()
     const [key, bus] = [new Key(stack, 'Key'), new CfnEventBus(stack, 'V2', { name: 'shop' })]
     createOutbox(stack, {

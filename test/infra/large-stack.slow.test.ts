@@ -125,7 +125,7 @@ it.each([
   }
 })
 
-it('ten created queues need neither secrets for their settings nor nested stacks', () => {
+it('a stack with ten queues keeps its settings in environment variables and has no nested stacks', () => {
   const destinations = Object.fromEntries(
     Array.from({ length: 10 }, (_, index) => [`queue-${index}`, { type: 'sqs', create: {} }]),
   )

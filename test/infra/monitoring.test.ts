@@ -48,15 +48,15 @@ function renderText(value: unknown): string {
   return join === undefined ? '<reference>' : join[1].map(renderText).join(join[0])
 }
 
-describe('each alarm', () => {
-  it('exists once, or once for each destination (backlog) or bus (canary)', () => {
+describe('CloudWatch alarms', () => {
+  it('the stack has one backlog alarm per destination and one of every other alarm', () => {
     const count = (name: string) => (name === 'backlogAge' ? destinations.length : 1)
     const expected = relayAlarms.flatMap((name) => Array<string>(count(name)).fill(name))
 
     expect(alarms.map(([name]) => name).sort()).toEqual(expected.sort())
   })
 
-  it('has a section in the runbook whose anchor is its name', () => {
+  it("each alarm's runbook section is named after the alarm", () => {
     const anchors = Object.values(alarmCatalog).map(({ section }) => section.toLowerCase().replaceAll(' ', '-'))
 
     expect(anchors).toEqual(
@@ -64,21 +64,18 @@ describe('each alarm', () => {
     )
   })
 
-  it.each(alarms)(
-    '%s notifies the topic of both state changes and specifies how to treat missing data',
-    (_, { Properties }) => {
-      const { AlarmActions, OKActions, TreatMissingData, Metrics } = Properties
+  it.each(alarms)('%s notifies the alarm topic on ALARM and OK and sets TreatMissingData', (_, { Properties }) => {
+    const { AlarmActions, OKActions, TreatMissingData, Metrics } = Properties
 
-      expect(AlarmActions).toEqual([{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) as string }])
-      expect(OKActions).toEqual(AlarmActions)
-      expect(['breaching', 'notBreaching', 'ignore']).toContain(TreatMissingData)
-      // Avoid metric math because some emulators can't deploy it.
-      expect(Metrics).toBeUndefined()
-    },
-  )
+    expect(AlarmActions).toEqual([{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) as string }])
+    expect(OKActions).toEqual(AlarmActions)
+    expect(['breaching', 'notBreaching', 'ignore']).toContain(TreatMissingData)
+    // Avoid metric math because some emulators can't deploy it.
+    expect(Metrics).toBeUndefined()
+  })
 
   it.each(alarms)(
-    '%s has its meaning, first command and runbook section within the 1,024 characters of a description',
+    'the description of %s has an explanation, a command and a runbook section in under 900 characters',
     (name, { Properties }) => {
       const text = renderText(Properties.AlarmDescription)
 
@@ -91,7 +88,7 @@ describe('each alarm', () => {
     },
   )
 
-  it('names a non-default schema in its outbox commands', () => {
+  it('CLI commands in descriptions include --schema if the schema is not the default', () => {
     const commands = getAlarms(exampleTemplate({ ...fullConfig, schema: 'billing' })).map(([name, { Properties }]) => {
       const [, command = ''] = /First command: (.+)\. Then /.exec(renderText(Properties.AlarmDescription)) ?? []
       return [name, command] as const
@@ -106,7 +103,7 @@ describe('each alarm', () => {
     }
   })
 
-  it('links to the configured runbook URL, as the dashboard does', () => {
+  it('descriptions and the dashboard link to alarms.runbookUrl', () => {
     const runbookUrl = 'https://example.com/outbox/runbook'
     const template = exampleTemplate({ ...fullConfig, alarms: { runbookUrl } })
 
@@ -126,7 +123,7 @@ describe('each alarm', () => {
     cleanupOverdue: 'Cleanup',
     canaryMissing: 'Canary',
   } as const
-  it('is created after the schedule that it watches, if it treats missing data as breaching', () => {
+  it('an alarm that treats missing data as breaching is created after the schedule that it monitors', () => {
     const silent = alarms.filter(([, { Properties }]) => Properties.TreatMissingData === 'breaching')
 
     expect(silent.map(([name]) => name).sort()).toEqual(Object.keys(watchedSchedule).sort())
@@ -137,7 +134,7 @@ describe('each alarm', () => {
   })
 
   it.each(['backlogAge', 'unroutedAge', 'failedEvents', 'suspectedEvents'])(
-    '%s does not clear when its metric stops',
+    '%s keeps its state when its metric has no data',
     (name) => {
       const [, { Properties }] = alarms.find(([alarmName]) => alarmName === name)!
       const silence = [null, null, null]
@@ -163,7 +160,7 @@ describe('each alarm', () => {
     expect(dimensions).toEqual(byDestination ? ['destination', 'service'] : ['service'])
   })
 
-  it('has a test that fires and clears it', () => {
+  it('each relay alarm has a test that fires and clears it', () => {
     const tests = readdirSync('test/infra')
       .filter((file) => /^alarms-of-\w+\.slow\.test\.ts$/.test(file))
       .map((file) => readFileSync(`test/infra/${file}`, 'utf8'))
@@ -175,7 +172,7 @@ describe('each alarm', () => {
     expect([...new Set(testedAlarms)].sort()).toEqual(relayAlarms.toSorted())
   })
 
-  it('derives its period from the schedule interval with the drain profile', () => {
+  it('periods are derived from tickMinutes with the drain profile', () => {
     const drained = getAlarms(exampleTemplate({ ...fullConfig, profile: 'drain', tickMinutes: 20, alarms: {} }))
     const periods = drained
       .filter(([name]) => name !== 'cleanupOverdue')
@@ -192,7 +189,7 @@ describe('each alarm', () => {
 })
 
 describe('the dashboard', () => {
-  it('is created only on request', () => {
+  it('is not created by default', () => {
     exampleTemplate().resourceCountIs('AWS::CloudWatch::Dashboard', 0)
   })
 

@@ -26,7 +26,7 @@ const template = lintedTemplate(
 )
 const getProperties = (type: string, id: string) => resource(template, type, id).Properties
 
-it('only the relay, cleanup and canary are scheduled to run at midnight', () => {
+it('the on-demand profile schedules only the relay, cleanup and canary, all at midnight', () => {
   const schedules = Object.entries(getResourcesByType(template, 'AWS::Scheduler::Schedule'))
 
   expect(
@@ -34,7 +34,7 @@ it('only the relay, cleanup and canary are scheduled to run at midnight', () => 
   ).toEqual(['Canary', 'Cleanup', 'Relay'].map((name) => `Outbox${name}Schedule cron(0 0 * * ? *)`))
 })
 
-it('the relay, cleanup and canary run after a deployment', () => {
+it('the on-demand profile runs the relay, cleanup and canary after a deployment', () => {
   const { Targets } = getProperties('AWS::Events::Rule', 'OutboxWakeUpsDeployed')
 
   expect(JSON.stringify(Targets).match(/(?<=Outbox)\w+(?=Function)/g)).toEqual(['Relay', 'Cleanup', 'Canary'])
@@ -53,7 +53,7 @@ it.each([
   )
 })
 
-it("an escape hatch can remove an alarm's warm-up", () => {
+it("a CDK escape hatch can remove an alarm's WarmUpConfiguration", () => {
   const stack = otherStack()
   const { alarms } = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { profile: 'on-demand' }))
   ;(alarms.relaySilent.node.defaultChild as CfnAlarm).warmUpConfiguration = undefined
@@ -64,7 +64,7 @@ it("an escape hatch can remove an alarm's warm-up", () => {
   expect(getWarmUp('OutboxMonitorSilent')).toEqual({ WarmUpPeriodDurationInMinutes: 150 })
 })
 
-describe('the alarms', () => {
+describe('alarms with the on-demand profile', () => {
   const simulateStates = (name: string, values: readonly MetricValue[]) => {
     const [, { Properties }] = Object.entries(getResourcesByType(template, 'AWS::CloudWatch::Alarm')).find(([id]) =>
       id.startsWith(`Outbox${name}Alarm`),
@@ -81,7 +81,7 @@ describe('the alarms', () => {
     ['MonitorSilent', 0],
     ['CleanupOverdue', 0],
     ['CanaryMissing', 20],
-  ])('%s fires for a missed daily run but not for an idle weekend', (name, value) => {
+  ])('%s fires if a daily run is missed but not between daily runs', (name, value) => {
     expect(simulateStates(name, buildDatapoints(value, 0, DAY + 3 * MINUTE, 2 * DAY))).toBe('OK')
     expect(simulateStates(name, buildDatapoints(value, 0, DAY))).toBe('OK,ALARM')
   })
@@ -96,7 +96,7 @@ describe('the alarms', () => {
   })
 
   it.each(['BacklogAge', 'UnroutedAge', 'FailedEvents', 'RefusedRows', 'DestinationsMissing', 'WakeUpsFailed'])(
-    '%s fires on one measurement and does not clear until the next',
+    '%s fires on one breaching measurement and clears only after a healthy one',
     (name) => {
       const incident = [...buildDatapoints(0, 9 * MINUTE), ...buildDatapoints(301, HOUR)]
 
@@ -111,7 +111,7 @@ describe('the alarms', () => {
     ['MonitorThrottled', buildDatapoints(0, HOUR), buildDatapoints(1, HOUR)],
     ['MonitorErrors', buildDatapoints(1, HOUR), buildDatapoints(1, HOUR, HOUR + 2 * MINUTE, HOUR + 4 * MINUTE)],
     ['RelayErrors', buildDatapoints(1, HOUR), buildDatapoints(1, HOUR, HOUR + 3 * MINUTE, HOUR + 6 * MINUTE)],
-  ])('%s fires for a fault but not for harmless data', (name, harmless, fault) => {
+  ])('%s fires only while its metric breaches the threshold', (name, harmless, fault) => {
     expect(simulateStates(name, harmless)).toBe('OK')
     expect(simulateStates(name, fault)).toBe('OK,ALARM,OK')
   })
@@ -149,7 +149,7 @@ it('the on-demand profile rejects an RDS Proxy', () => {
   )
 })
 
-it('synthesis warns only if a new cluster cannot pause', () => {
+it("the on-demand profile warns if a new cluster's minCapacity prevents auto-pause", () => {
   const getWarnings = (create: object) =>
     getWarningIds(exampleStack({ profile: 'on-demand', alarms: {}, cluster: { create, database: 'shop' } }))
 
@@ -158,7 +158,7 @@ it('synthesis warns only if a new cluster cannot pause', () => {
 })
 
 it.each(['on-demand', 'drain'] as const)(
-  'grantWrite makes a function invoke the relay only if the profile is on-demand: %s',
+  'grantWrite sets OUTBOX_RING_AFTER_COMMIT only with the on-demand profile (profile: %s)',
   (profile) => {
     const stack = otherStack()
     const later = new Stack(stack.node.root, 'later', { env: { account: stack.account, region: stack.region } })

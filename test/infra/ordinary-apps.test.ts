@@ -40,7 +40,7 @@ function synthesize(stack: cdk.Stack) {
   return read(stack)
 }
 
-describe('context lookups', () => {
+describe('CDK context lookups', () => {
   const lookUp = (stack: cdk.Stack, name: string, fallback?: string) =>
     StringParameter.valueFromLookup(
       stack,
@@ -155,7 +155,7 @@ describe('context lookups', () => {
     expect(app.synth().manifest.missing).not.toHaveLength(0)
   })
 
-  it('the second synthesis checks the value that was looked up, even one that looks like a dummy', () => {
+  it("a resolved lookup value is validated even if it looks like the CDK's dummy value", () => {
     const app = temporaryApp()
     app.node.setContext(
       `ssm:account=${env.account}:parameterName=schema:region=${env.region}`,
@@ -177,7 +177,7 @@ describe('context lookups', () => {
   })
 })
 
-describe('several stacks', () => {
+describe('an app with multiple stacks', () => {
   const createClusterProps = (stack: cdk.Stack) => ({
     cluster: new rds.DatabaseCluster(stack, 'Database', {
       engine: rds.DatabaseClusterEngine.auroraPostgres({ version: rds.AuroraPostgresEngineVersion.VER_16_8 }),
@@ -248,7 +248,7 @@ describe('several stacks', () => {
         return addWriter(shop, outbox)
       },
     ],
-  ])('a service %s can invoke the relay by its %s', (_, grantType, build) => {
+  ])('grantWrite allows a service %s to invoke the relay function by %s', (_, grantType, build) => {
     const app = temporaryApp()
     const { stack, outbox } = build(app, createStack(app))
     const invoke = policyStatements(synthesize(stack), 'AWS::IAM::Policy').filter(
@@ -281,7 +281,7 @@ describe('several stacks', () => {
       (shop, other) => addWriter(other, createOutbox(shop, createClusterProps(shop))),
       'Service needs Shop/Database/',
     ],
-  ])('a %s in another stage is rejected', (_, build, message) => {
+  ])('a %s in another CDK stage is rejected', (_, build, message) => {
     const app = temporaryApp()
     const shop = createStack(app)
 
@@ -290,7 +290,7 @@ describe('several stacks', () => {
     )
   })
 
-  it('a service in another account gets a warning', () => {
+  it('grantWrite warns about a service in another account', () => {
     const app = temporaryApp()
     const shop = createStack(app)
     addWriter(createStack(app, 'Partner', { env: { ...env, account: '444455556666' } }), createOutbox(shop))
@@ -394,7 +394,7 @@ describe('an app with restrictions on IAM roles', () => {
     expect(new Set(template.match(/(?<=:role\/)[\w-]+/g))).toEqual(new Set(Object.values(usePrecreatedRoles)))
   })
 
-  it('publishers can use injected keys on the alarm topic and the failed invocations queue', () => {
+  it('CloudWatch and the functions can use a KMS key injected into the alarm topic and FailedInvocations queue', () => {
     const template = synthesize(
       createGovernedStack((stack) => {
         const key = new Key(stack, 'Key')
@@ -462,7 +462,7 @@ it.each([
   expect(getWarningIds(stack)).toEqual(ids)
 })
 
-it('an older CDK is reported when the entry point loads', async () => {
+it('importing the CDK constructs throws if aws-cdk-lib is older than 2.233.0', async () => {
   const loaded = Reflect.get(cdk.Stack, Symbol.for('jsii.rtti')) as { version: string }
   const { version } = loaded
   onTestFinished(() => void Object.assign(loaded, { version }))

@@ -40,7 +40,7 @@ test("the relay's and the helper's timeouts leave time for the last request to t
   }
 })
 
-test('a destination is rejected if its timeout needs more concurrency than is reserved', () => {
+test('addDestination throws if requestTimeoutMs makes more runs overlap than reservedConcurrency allows', () => {
   const stack = otherStack()
   const outbox = new OutboxRelay(
     stack,

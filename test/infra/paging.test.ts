@@ -83,6 +83,6 @@ it("the Slack channel subscribes to both outboxes' topics with a guardrail polic
   })
 })
 
-it('the stack has the output that the guide names', () => {
+it('the stack has the output that docs/guide/paging.md refers to', () => {
   expect(Object.keys(exampleTemplate().findOutputs('*'))).toContain(/output `(\w+)`/.exec(guide)![1])
 })

@@ -84,8 +84,8 @@ const getFullTemplate = (): Template => (fullTemplate ??= exampleTemplate({ cana
 const log = (name: string) => `Outbox${name}Role: logs:CreateLogStream logs:PutLogEvents on Outbox${name}Logs`
 const failures = (name: string) => `Outbox${name}Role: sqs:SendMessage on OutboxFailedInvocations`
 
-describe('the permissions of every role', () => {
-  it('are exactly the expected ones', () => {
+describe("the stack's IAM permissions", () => {
+  it('each role has exactly the expected actions and resources', () => {
     expect(listPermissions(getFullTemplate()).sort()).toEqual(
       [
         log('Relay'),
@@ -123,7 +123,7 @@ describe('the permissions of every role', () => {
     )
   })
 
-  it('allow a customer managed key only through the service that it encrypts', () => {
+  it('access to each customer managed key is restricted with kms:ViaService', () => {
     const key = (id: string) => `arn:aws:kms:eu-central-1:111122223333:key/${id}`
     const template = exampleTemplate({
       cluster: { clusterArn: cluster, secretArn: secret, secretKeyArn: key('secret'), database: 'orders' },
@@ -154,7 +154,7 @@ describe('the permissions of every role', () => {
     )
   })
 
-  it("let only this account's Secrets Manager invoke the rotation function", () => {
+  it("only this account's Secrets Manager is allowed to invoke the migrate function for rotation", () => {
     const permissions = Object.values(getResourcesByType(getFullTemplate(), 'AWS::Lambda::Permission'))
       .map(({ Properties }) => Properties)
       .filter(({ FunctionName }) => formatResource(FunctionName) === 'OutboxMigrateFunction')
@@ -164,11 +164,11 @@ describe('the permissions of every role', () => {
     ])
   })
 
-  it('contain no wildcard', () => {
+  it("no role's policy contains a wildcard", () => {
     expect(listPermissions(getFullTemplate()).filter((permission) => permission.includes('*'))).toEqual([])
   })
 
-  it("can be assumed only by Lambda and by this account's Scheduler", () => {
+  it("roles can be assumed only by Lambda or this account's EventBridge Scheduler", () => {
     const trust = Object.entries(getResourcesByType(getFullTemplate(), 'AWS::IAM::Role')).map(
       ([id, { Properties }]) => {
         const { Statement } = Properties.AssumeRolePolicyDocument as {
@@ -225,7 +225,7 @@ describe('grantWrite', () => {
     ])
   })
 
-  it("grants that secret's key only through Secrets Manager", () => {
+  it("grants access to the KMS key of the service's secret only through Secrets Manager", () => {
     const createEncryptedSecret = (stack: Stack) => new Secret(stack, 'Own', { encryptionKey: new Key(stack, 'Key') })
 
     expect(getGrantedPermissions(createEncryptedSecret).sort()).toEqual([
@@ -237,8 +237,8 @@ describe('grantWrite', () => {
   })
 })
 
-describe("a function's database user", () => {
-  it('has its own secret with a generated password, which is rotated every 30 days', () => {
+describe("the functions' database users", () => {
+  it('each user has a separate secret with a generated password that rotates every 30 days', () => {
     const template = getFullTemplate()
     const secrets = Object.values(getResourcesByType(template, 'AWS::SecretsManager::Secret')).map(
       ({ Properties }) => Properties,
@@ -275,13 +275,13 @@ describe("a function's database user", () => {
     }
   })
 
-  it('has no password rotation if passwordRotationDays is 0', () => {
+  it('passwords are not rotated if passwordRotationDays is 0', () => {
     const template = exampleTemplate({ passwordRotationDays: 0 })
 
     expect(getResourcesByType(template, 'AWS::SecretsManager::RotationSchedule')).toEqual({})
   })
 
-  it('is not created for a disabled canary', () => {
+  it('no canary secret is created if the canary is disabled', () => {
     const template = exampleTemplate({ passwordRotationDays: 0 })
 
     expect(Object.keys(getResourcesByType(template, 'AWS::SecretsManager::Secret')).map(withoutHash)).toEqual(
@@ -289,7 +289,7 @@ describe("a function's database user", () => {
     )
   })
 
-  it('has its secret passed to its function, while the migration gets the master and all user secrets', () => {
+  it('each function gets only its own secret ARN, except that the migrate function gets all of them', () => {
     const template = getFullTemplate()
     for (const name of ['Relay', 'Cleanup', 'Monitor', 'Canary']) {
       expect(getFunctionEnvironment(template, `Outbox${name}Function`)).toMatchObject({

@@ -49,7 +49,7 @@ describe('addLagAlarm', () => {
     expect(JSON.stringify(getResourcesByType(template, 'AWS::CloudWatch::Dashboard'))).toContain('OutboxLagorders')
   })
 
-  it("adds a note about the alarm's limits only for a standard queue that is known to have no DLQ", () => {
+  it('adds an info message only for a standard queue that is known to have no DLQ', () => {
     const { stack, outbox, imported } = createShop()
     const deadLetterQueue = { queue: new Queue(stack, 'DeadLetters'), maxReceiveCount: 5 }
     const late = new Queue(stack, 'Late')
@@ -69,7 +69,7 @@ describe('addLagAlarm', () => {
     ])
   })
 
-  it("puts the alarm into a consumer's stack that depends on the outbox's", () => {
+  it("creates the alarm in the consumer's stack if that stack depends on the outbox's stack", () => {
     const { app, topic, outbox } = createShop()
     const consumer = new Stack(app, 'Billing', { env })
     const queue = new Queue(consumer, 'Queue')
@@ -121,7 +121,7 @@ describe('addLagAlarm', () => {
 describe.each([
   ['account 444455556666', env.region, '444455556666'],
   ['region us-east-1', 'us-east-1', env.account],
-])('a queue in %s', (location, region, account) => {
+])("a queue outside the stack's environment, in %s", (location, region, account) => {
   it('is rejected by addLagAlarm', () => {
     const { outbox, imported } = createShop()
     expect(() => outbox.addLagAlarm('orders', imported(region, account))).toThrow(`in ${location}, but an alarm in`)
@@ -138,7 +138,7 @@ describe.each([
 })
 
 it.each(['addLagAlarm', 'addDeadLetterAlarm'] as const)(
-  '%s says where a stack without env must be deployed',
+  "%s adds info messages about an imported queue's account and region if the stack has no env",
   (method) => {
     const getMessageLevels = ({ stack, outbox, imported }: ReturnType<typeof createShop>) => {
       outbox[method]('orders', imported(env.region, env.account))

@@ -92,11 +92,14 @@ const prepared = await synthesize('prepared', [...useOwnTopic, keepExport])
 const removed = await synthesize('removed', [...useOwnTopic, ...deleteConstruct])
 
 describe("removing the outbox from the tutorial's app", () => {
-  it.each(['shop', 'warehouse'] as const)('deletes nothing from the %s when the alarms move', (stack) => {
-    const originalIds = Object.keys(original[stack].Resources)
+  it.each(['shop', 'warehouse'] as const)(
+    'deletes nothing from the %s stack when the consumers switch to their own alarm topic',
+    (stack) => {
+      const originalIds = Object.keys(original[stack].Resources)
 
-    expect(Object.keys(prepared[stack].Resources)).toEqual(expect.arrayContaining(originalIds))
-  })
+      expect(Object.keys(prepared[stack].Resources)).toEqual(expect.arrayContaining(originalIds))
+    },
+  )
 
   it("deletes only the outbox's resources and leaves the others unchanged", () => {
     const appResources = getAppResources(prepared.shop)
@@ -111,7 +114,7 @@ describe("removing the outbox from the tutorial's app", () => {
     expect(findBrokenImports(prepared, removed)).toEqual([])
   })
 
-  it("breaks the alarm topic's import if the first deployment is skipped", () => {
+  it('breaks a cross-stack import unless the consumers switch to their own alarm topic first', () => {
     expect(findBrokenImports(original, removed)).toEqual([expect.stringMatching(/Outbox.*Topic/)])
   })
 })

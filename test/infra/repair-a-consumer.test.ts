@@ -47,7 +47,7 @@ function createShopWithConsumers() {
   return { stack, outbox, stockQueue: addConsumer(stack, bus), picksQueue: addConsumer(warehouse, ordered) }
 }
 
-it("the guide's destinations let the relay send to each consumer's queue without cycles or warnings", () => {
+it("the replay destinations in repair-a-consumer.md let the relay send to each consumer's queue", () => {
   const { stack, outbox, stockQueue } = createShopWithConsumers()
   const steps = `(function () { ${inSameStack}; ${fillInPlaceholders(inOtherStack, { 'queue ARN': warehouseArn })} }).call(stack)`
   runInNewContext(steps, { stack, outbox, stockQueue, Queue })
@@ -61,7 +61,7 @@ it("the guide's destinations let the relay send to each consumer's queue without
   expect(getWarningIds(stack)).toEqual(getWarningIds(baselineStack))
 })
 
-it('referencing a queue in another stack causes the cycle that the guide warns about', () => {
+it('addDestination causes a dependency cycle if it references a ConsumerQueue in another stack', () => {
   const { stack, outbox, picksQueue } = createShopWithConsumers()
   outbox.addDestination('warehouse', picksQueue.queue)
 

@@ -11,7 +11,7 @@ const template = exampleTemplate({
 it.each([
   ['ReplicationSlotDown', 0, 1],
   ['ReplicationSlotLag', 2 ** 29, 2 ** 31],
-])('Debezium destinations share one alarm on %s, which a short restart does not raise', (metric, good, bad) => {
+])('the %s alarm fires after three breaching measurements but not after two', (metric, good, bad) => {
   const alarm = resource(template, 'AWS::CloudWatch::Alarm', `Outbox${metric}Alarm`)
     .Properties as unknown as AlarmDefinition
 
@@ -26,6 +26,6 @@ it('the DebeziumLogDown alarm fires after one breaching measurement', () => {
   expect(evaluate(alarm, [0, 1], 'OK')).toBe('ALARM')
 })
 
-it('the migration receives the event source for the Debezium trigger', () => {
+it('the migrate function receives OUTBOX_SOURCE if there is a Debezium destination', () => {
   expect(getFunctionEnvironment(template, 'OutboxMigrate')).toMatchObject({ OUTBOX_SOURCE: 'urn:shop' })
 })

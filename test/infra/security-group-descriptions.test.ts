@@ -11,12 +11,12 @@ const network = { vpcId: 'vpc-0123456789abcdef0', subnetIds: ['subnet-0123456789
 it.each([
   [FUNCTIONS, { network }],
   [CLUSTER, { cluster: { create: {}, database: 'orders' } }],
-])('the CDK keeps the released description "%s"', (description, config) => {
+])('the CDK security group description "%s" is unchanged from earlier releases', (description, config) => {
   const groups = Object.values(getResourcesByType(exampleTemplate(config), 'AWS::EC2::SecurityGroup'))
   expect(groups.map(({ Properties }) => Properties.GroupDescription)).toEqual([description])
 })
 
-it('the Terraform module keeps the released description', () => {
+it('the Terraform security group description is unchanged from earlier releases', () => {
   const source = readFileSync('deploy/terraform/network.tf', 'utf8')
   const groups = [...source.matchAll(/^resource "aws_security_group" [^]*?description += "(.*)"/gm)]
   expect(groups.map(([, description]) => description)).toEqual([FUNCTIONS])

@@ -13,7 +13,7 @@ describe("the stack's configuration", () => {
     ).toBe(6)
   })
 
-  it('enables X-Ray for every function', () => {
+  it('enables X-Ray for every function if tracing is "on"', () => {
     const functions = Object.values(getResourcesByType(exampleTemplate({ tracing: 'on' }), 'AWS::Lambda::Function'))
 
     for (const { Properties } of functions) {
@@ -31,7 +31,7 @@ describe("the stack's configuration", () => {
     expect(exporting.map(([id]) => id.slice(0, -8)).sort()).toEqual(['OutboxHelperFunction', 'OutboxRelayFunction'])
   })
 
-  it('rejects unrelated variables in openTelemetry', () => {
+  it('rejects a variable in openTelemetry that is not an OpenTelemetry setting', () => {
     expect(() => exampleTemplate({ openTelemetry: { OUTBOX_SCHEMA: 'other' } })).toThrow(
       'openTelemetry.OUTBOX_SCHEMA: its name must be an OpenTelemetry variable name',
     )

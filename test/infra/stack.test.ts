@@ -18,7 +18,7 @@ const functions = {
   migrate: 'OutboxMigrateFunction',
 }
 
-describe('the functions', () => {
+describe('the Lambda functions', () => {
   it('all run Node.js 24 on arm64 and retain their logs for 30 days', () => {
     const template = exampleTemplate()
     const groups = getResourcesByType(template, 'AWS::Logs::LogGroup')
@@ -38,13 +38,13 @@ describe('the functions', () => {
     }
   })
 
-  it('are traced by X-Ray only on request', () => {
+  it('have X-Ray tracing disabled by default', () => {
     for (const { Properties } of Object.values(getResourcesByType(exampleTemplate(), 'AWS::Lambda::Function'))) {
       expect(Properties.TracingConfig).toBeUndefined()
     }
   })
 
-  it("have the default memory sizes and timeouts, with the relay's timeout exceeding its run", () => {
+  it('have the default memory sizes and timeouts', () => {
     const template = exampleTemplate()
     const shape = Object.entries(functions).map(([name, id]) => {
       const { MemorySize, Timeout } = resource(template, 'AWS::Lambda::Function', id).Properties
@@ -108,7 +108,7 @@ describe('the functions', () => {
     })
   })
 
-  it('use the endpoints of their own partition', () => {
+  it('get an amazonaws.com.cn queue URL in the aws-cn partition', () => {
     const template = exampleTemplate({
       cluster: {
         clusterArn: 'arn:aws-cn:rds:cn-north-1:111122223333:cluster:orders',
@@ -124,7 +124,7 @@ describe('the functions', () => {
     )
   })
 
-  it('allow recursive loops, because one event may lead to another through the outbox', () => {
+  it('have RecursiveLoop set to Allow for the relay but not for cleanup', () => {
     const template = exampleTemplate()
 
     expect(resource(template, 'AWS::Lambda::Function', functions.relay).Properties.RecursiveLoop).toBe('Allow')
@@ -132,8 +132,8 @@ describe('the functions', () => {
   })
 })
 
-describe('the schedules', () => {
-  it('invoke the relay and monitor every minute, with cleanup every hour', () => {
+describe('function invocations', () => {
+  it('are scheduled every minute for the relay and monitor, or every hour for cleanup', () => {
     const template = exampleTemplate()
     const expressions = ['OutboxRelaySchedule', 'OutboxMonitorSchedule', 'OutboxCleanupSchedule'].map(
       (id) => resource(template, 'AWS::Scheduler::Schedule', id).Properties.ScheduleExpression,
@@ -142,7 +142,7 @@ describe('the schedules', () => {
     expect(expressions).toEqual(['rate(1 minute)', 'rate(1 minute)', 'rate(1 hour)'])
   })
 
-  it('disable retries and expire invocations after 60 seconds in both Scheduler and Lambda', () => {
+  it('are not retried and expire after 60 seconds in both Scheduler and Lambda', () => {
     const template = exampleTemplate()
     const schedules = Object.values(getResourcesByType(template, 'AWS::Scheduler::Schedule'))
     expect(schedules.length).toBeGreaterThanOrEqual(3)
@@ -160,7 +160,7 @@ describe('the schedules', () => {
     }
   })
 
-  it('send a failed cleanup or migration to an encrypted queue that requires TLS', () => {
+  it('are sent to an encrypted, TLS-only queue if cleanup or the migration fails', () => {
     const template = exampleTemplate()
     const [queue] = Object.entries(getResourcesByType(template, 'AWS::SQS::Queue')).filter(([id]) =>
       id.startsWith('OutboxFailedInvocations'),
@@ -181,7 +181,7 @@ describe('the schedules', () => {
     expect(getDestinationConfig(functions.monitor)).toBeUndefined()
   })
 
-  it('are aligned with the drain profile so that the cluster resumes once for all functions', () => {
+  it('use matching cron schedules under the drain profile so that the cluster resumes only once', () => {
     const template = exampleTemplate({ profile: 'drain', tickMinutes: 15, alarms: {} })
     const expressions = ['OutboxRelaySchedule', 'OutboxMonitorSchedule', 'OutboxCleanupSchedule'].map(
       (id) => resource(template, 'AWS::Scheduler::Schedule', id).Properties.ScheduleExpression,
@@ -198,23 +198,20 @@ describe('every alarm', () => {
   it.each([
     ['continuous', 5, { relay: { passSeconds: 320 } }],
     ['drain', 15, { alarms: {} }],
-  ])(
-    'with the %s profile has a period of at least the %i-minute schedule interval',
-    (profile, tickMinutes, changes) => {
-      const alarms = Object.values(
-        getResourcesByType(exampleTemplate({ profile, tickMinutes, ...changes }), 'AWS::CloudWatch::Alarm'),
-      )
+  ])('has a period that covers the schedule interval (%s profile, %i minutes)', (profile, tickMinutes, changes) => {
+    const alarms = Object.values(
+      getResourcesByType(exampleTemplate({ profile, tickMinutes, ...changes }), 'AWS::CloudWatch::Alarm'),
+    )
 
-      expect(alarms).not.toEqual([])
-      for (const { Properties } of alarms) {
-        expect(Properties.Period).toBeGreaterThanOrEqual(tickMinutes * 60)
-      }
-    },
-  )
+    expect(alarms).not.toEqual([])
+    for (const { Properties } of alarms) {
+      expect(Properties.Period).toBeGreaterThanOrEqual(tickMinutes * 60)
+    }
+  })
 })
 
 describe('the migration', () => {
-  it("is invoked by CloudFormation with a timeout longer than the function's", () => {
+  it("has a CloudFormation ServiceTimeout that exceeds the migrate function's timeout", () => {
     const template = exampleTemplate()
     const { Properties } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
 
@@ -235,7 +232,7 @@ describe('the migration', () => {
     expect(Settings).toEqual(environmentWithoutOptions(functions.migrate))
   })
 
-  it('does not run again when an unrelated setting changes', () => {
+  it('does not run again when retentionDays changes', () => {
     expect(getMigration({ retentionDays: 1 })).toEqual(getMigration({}))
   })
 

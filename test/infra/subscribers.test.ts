@@ -13,7 +13,7 @@ import { exampleTemplate, otherStack, buildOutboxProps, resource } from './synth
 const findUnsubscribed = (template: Template): unknown =>
   /OUTBOX_UNSUBSCRIBED[\\":=]+\[(.*?)\]/.exec(JSON.stringify(template))?.[1]?.match(/\w+/g)
 
-it('the migration treats every bus and topic the app creates as unsubscribed, even with subscribers', () => {
+it('OUTBOX_UNSUBSCRIBED lists every bus and topic that the app creates, even those with subscribers', () => {
   const stack = otherStack()
   const deployedEarlier = new Stack(stack.node.root, 'earlier', {
     env: { account: stack.account, region: stack.region },
@@ -43,7 +43,7 @@ it('the migration treats every bus and topic the app creates as unsubscribed, ev
   ])
 })
 
-it('the stack passes the buses and topics it creates to the migration, which outputs those it paused', () => {
+it('a stack that creates a bus and a topic sets OUTBOX_UNSUBSCRIBED and outputs PausedDestinations', () => {
   const destinations = Object.fromEntries(['eventbridge', 'sns', 'sqs'].map((type) => [type, { type, create: {} }]))
   const template = exampleTemplate({ destinations, routes: [] })
 

@@ -41,7 +41,7 @@ describe('two outboxes in one app', () => {
     expect(getFunctionEnvironment(template, 'BillingRelayFunction')).toMatchObject({ OUTBOX_SCHEMA: 'billing' })
   })
 
-  it('cannot share a schema', () => {
+  it('cannot share a schema in the same database', () => {
     const stack = otherStack()
     addOutbox(stack, 'Orders')
 
@@ -54,7 +54,7 @@ describe('two outboxes in one app', () => {
     })
   })
 
-  it('cannot share a name', () => {
+  it('cannot share an installation name', () => {
     const stack = otherStack()
     addOutbox(stack, 'Orders', { installation: 'shop' })
 
@@ -64,7 +64,7 @@ describe('two outboxes in one app', () => {
     )
   })
 
-  it('can share a name if they are in different accounts', () => {
+  it('can share an installation name if they are in different accounts', () => {
     const app = temporaryApp()
     const names = ['111122223333', '444455556666'].map((account) => {
       const stack = new Stack(app, `shop-${account}`, { env: { account, region: 'eu-central-1' } })
@@ -77,8 +77,8 @@ describe('two outboxes in one app', () => {
   })
 })
 
-describe('the name of an installation', () => {
-  it('is a plain SQL identifier that is unique even for long paths with the same prefix', () => {
+describe('the installation name', () => {
+  it('defaults to a unique SQL identifier, even for long construct paths with the same prefix', () => {
     const stack = otherStack()
     const long = 'Events-Of-The-Warehouse-And-All-Of-Its-Many-Departments'
     const names = [`${long}-One`, `${long}-Two`].map(
@@ -137,7 +137,7 @@ describe('the name of an installation', () => {
       'shop',
       false,
     ],
-  ])('gets %s', (_, buildStack, installation, isShared) => {
+  ])('causes %s', (_, buildStack, installation, isShared) => {
     const stack = buildStack()
     addOutbox(stack, 'Outbox', installation === undefined ? {} : { installation })
 
@@ -145,10 +145,10 @@ describe('the name of an installation', () => {
   })
 
   it.each([
-    ['a warning if a takeover changes the event source', { takeOverFrom: 'orders' }, true],
-    ['no warning if a takeover explicitly keeps the event source', { takeOverFrom: 'orders', source: 'orders' }, false],
+    ['a warning if takeOverFrom changes the event source', { takeOverFrom: 'orders' }, true],
+    ['no warning if takeOverFrom is combined with a source', { takeOverFrom: 'orders', source: 'orders' }, false],
     ['no warning if takeOverFrom is the same name', { takeOverFrom: 'shop_outbox' }, false],
-  ])('gets %s', (_, props, isChanged) => {
+  ])('causes %s', (_, props, isChanged) => {
     const stack = otherStack()
     addOutbox(stack, 'Outbox', props)
 

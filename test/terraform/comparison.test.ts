@@ -102,11 +102,11 @@ it('settings are the same whether they are stored in one secret or three', () =>
   expect(getEnvironments('three_parts')).toEqual(getEnvironments('stored_settings'))
 })
 
-it("the guide's example produces a plan with five functions", () => {
+it('the example in docs/guide/terraform.md produces a plan with five Lambda functions', () => {
   expect(filterByModule(initialPlan, 'outbox').filter(({ type }) => type === 'aws_lambda_function')).toHaveLength(5)
 })
 
-it('the database, network, keys and destinations can be created in the same apply', () => {
+it('the plan succeeds if the database, network, keys and destinations are created in the same apply', () => {
   const getInstanceKeys = (name: string) =>
     filterByModule(initialPlan, 'same_apply').flatMap((resource) => (resource.name === name ? [resource.index] : []))
 

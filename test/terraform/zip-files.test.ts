@@ -5,7 +5,7 @@ import { zipHandler } from '../../scripts/terraform/zip-files.mjs'
 
 const readZipFile = (handler: string): Buffer => readFileSync(`deploy/terraform/handlers/${handler}.zip`)
 
-it("a zip file contains its handler's entire directory", () => {
+it("migrate.zip contains the handler's entire build directory", () => {
   const entries = Object.entries(unzipSync(readZipFile('migrate')))
   const files = readdirSync('dist/lambdas/migrate', { recursive: true, withFileTypes: true }).filter((entry) =>
     entry.isFile(),

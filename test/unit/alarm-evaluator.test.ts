@@ -55,7 +55,7 @@ describe('the alarm evaluator', () => {
     expect(evaluate(buildAlarm(3, 'missing'), parseDatapoints(diagram), 'OK')).toBe('OK')
   })
 
-  it('retains ALARM, like any state, when all data is missing and missing data is ignored', () => {
+  it('stays in ALARM without any data if TreatMissingData is "ignore"', () => {
     expect(evaluate(buildAlarm(3, 'ignore'), parseDatapoints('- - - - -'), 'ALARM')).toBe('ALARM')
   })
 })
@@ -66,7 +66,7 @@ describe("an alarm's threshold", () => {
     ['GreaterThanOrEqualToThreshold', 'ALARM', 'ALARM', 'OK'],
     ['LessThanThreshold', 'OK', 'OK', 'ALARM'],
     ['LessThanOrEqualToThreshold', 'ALARM', 'OK', 'ALARM'],
-  ] as const)('is compared by %s', (ComparisonOperator, at, above, below) => {
+  ] as const)('is compared with equal, higher and lower values using %s', (ComparisonOperator, at, above, below) => {
     const singlePeriodAlarm = { ...buildAlarm(1, 'missing'), EvaluationPeriods: 1, ComparisonOperator }
 
     expect([1, 2, 0].map((value) => evaluate(singlePeriodAlarm, [value], 'OK'))).toEqual([at, above, below])

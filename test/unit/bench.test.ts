@@ -31,20 +31,20 @@ test.each([
 test.each([
   ['broken', 5],
   ['not measurable', Number.NaN],
-])('a benchmark fails if a guarantee is %s', (_, value) => {
+])("checkGuarantees throws if a benchmark's guaranteed limit is %s", (_, value) => {
   const guarantee = { ...result, value, target: { atMost: 2 }, isGuarantee: true }
 
   expect(() => checkGuarantees([result, guarantee])).toThrow(/a guarantee is broken.*a < b/s)
 })
 
-test('a benchmark passes if it keeps its guarantees but misses a speed target', () => {
+test('checkGuarantees ignores a missed target that is not marked isGuarantee', () => {
   const guarantee = { ...result, target: { atMost: 2 }, isGuarantee: true }
   const speed = { ...result, target: { atLeast: 3 } }
 
   expect(() => checkGuarantees([guarantee, speed])).not.toThrow()
 })
 
-test('the chart compares the relay only with its peers', () => {
+test('the benchmark chart shows competing tools but omits other baselines', () => {
   const withPeer = (name: string, value: number) => ({ ...result, baseline: { name, value, isPeer: true } })
   const chart = renderChart([
     withPeer('slow', 2),
@@ -56,7 +56,7 @@ test('the chart compares the relay only with its peers', () => {
   expect(chart).not.toContain('an old release')
 })
 
-test('interleave returns the median of rounds that alternate the order of the contestants', async () => {
+test('interleave alternates the order of benchmarks between rounds and returns each median', async () => {
   let turn = 0
   const run = () => Promise.resolve(++turn)
   const context = { rounds: 3, size: Number, atEnd: () => undefined, say: () => undefined }

@@ -47,7 +47,7 @@ describe.runIf(process.platform === 'linux')('.ci/run', () => {
     expect(status).toBe(1)
   })
 
-  it('runs the remaining databases before failing the versions stage if one cannot be installed', () => {
+  it('still tests the other databases before failing if one database version cannot be installed', () => {
     const { status, stdout } = runCi('missing_tool=postgres-13', 'versions')
 
     expect(stdout).toContain('FAILED versions: could not run a check with postgres-13')
@@ -73,21 +73,21 @@ interface Job {
   readonly steps?: readonly { readonly run?: string }[]
 }
 
-describe('the publishing job', () => {
+describe('the publish job in publish.yml', () => {
   const workflow = parse(readFileSync('.github/workflows/publish.yml', 'utf8')) as {
     readonly permissions: object
     readonly jobs: Record<string, Job> & { readonly publish: Job }
   }
   const { needs = [], steps = [] } = workflow.jobs.publish
 
-  it('runs neither stages nor install scripts', () => {
+  it('runs neither .ci/run nor npm install scripts', () => {
     const script = steps.map(({ run }) => run).join('\n')
     const commands = script.match(/(\.ci\/run|\bnpx|\bp?npm) (?!pkg |publish ).*/g)
 
     expect(commands).toEqual(['npm ci --ignore-scripts'])
   })
 
-  it('waits for the regular and release stages, which have read-only permissions', () => {
+  it('depends on the regular and release CI jobs, which have read-only permissions', () => {
     const uses = './.github/workflows/ci.yml'
 
     expect(workflow.permissions).toEqual({ contents: 'read' })

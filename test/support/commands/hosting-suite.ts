@@ -107,7 +107,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     })
 
     it.runIf(engine === 'postgres')(
-      'migrate skips the roles with a warning until the owner has CREATEROLE',
+      'migrate warns instead of creating database roles until the schema owner has CREATEROLE',
       async () => {
         const hosted = await startHostedServer(engine, onTestFinished)
 
@@ -163,19 +163,22 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       expect(await outbox(url, 'migrate --schema second')).toMatchObject({ code: 0 })
     })
 
-    it('the suggested grants are enough for a consumer to install the inbox', async () => {
+    it('the grants suggested by a failed migrate --inbox are enough to install the inbox', async () => {
       const url = await createUser('consumer')
       await follow(await outbox(url, 'migrate --inbox --schema stock'))
       expect(await outbox(url, 'migrate --inbox --schema stock')).toMatchObject({ code: 0, err: '' })
     })
 
-    it.runIf(engine === 'mysql')('migrate succeeds without PROCESS and suggests granting it', async () => {
-      await admin.query('REVOKE PROCESS ON *.* FROM app')
-      const migrated = await outbox(ownerUrl, 'migrate')
+    it.runIf(engine === 'mysql')(
+      'migrate succeeds without the PROCESS privilege and suggests granting it',
+      async () => {
+        await admin.query('REVOKE PROCESS ON *.* FROM app')
+        const migrated = await outbox(ownerUrl, 'migrate')
 
-      expect((await outbox(ownerUrl, 'doctor')).out).toContain('the user who ran the migration')
-      expect([migrated.code, await follow(migrated)]).toEqual([0, ['GRANT PROCESS ON *.* TO `app`@`%`']])
-    })
+        expect((await outbox(ownerUrl, 'doctor')).out).toContain('the user who ran the migration')
+        expect([migrated.code, await follow(migrated)]).toEqual([0, ['GRANT PROCESS ON *.* TO `app`@`%`']])
+      },
+    )
 
     it('the grants suggested by permission errors are enough for a relay and an operator', async () => {
       for (const [user, line] of Object.entries({ relay: once, alice: 'status' })) {
@@ -212,7 +215,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
   })
 
   describe('a relay process', () => {
-    it('logs drift only when a route or Debezium setting differs from the database', async () => {
+    it('logs configuration-drift when a route or Debezium setting differs from the database', async () => {
       const routes = [
         { eventType: 'Order_100%\\?*', to: ['hook', 'feed'], onFailure: 'skip' },
         { eventType: '*', to: 'hook' },
@@ -249,7 +252,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       ])
     })
 
-    it('logs drift in the URL path, format or retention without storing or logging the path', async () => {
+    it('logs configuration-drift for a changed webhook URL, format or retention without exposing the URL path', async () => {
       onTestFinished(restoreConfiguration)
       const { hook } = rig.config.destinations
       const file = { destinations: { hook: { ...hook, url: `${hook.url}/t0ken`, format: 'binary' } }, retentionDays: 1 }
@@ -273,7 +276,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       expect(await collectLogs('configuration-drift', {})).toEqual([])
     })
 
-    it('logs drift when mapped headers are added or removed, ignoring their order', async () => {
+    it("logs configuration-drift when a destination's headers are added or removed, but not reordered", async () => {
       const withHeaders = (headers: object) => ({
         destinations: { hook: { ...rig.config.destinations.hook, headers } },
       })
@@ -290,7 +293,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       expect(await collectLogs('configuration-drift', {})).toMatchObject(drift)
     })
 
-    it('logs drift until a changed backlog alarm threshold is migrated', async () => {
+    it('logs configuration-drift for a changed alarms.backlogAgeSeconds until migrate applies it', async () => {
       onTestFinished(restoreConfiguration)
       const file = { alarms: { backlogAgeSeconds: 600 } }
       expect(await collectLogs('configuration-drift', file)).toMatchObject([
@@ -315,7 +318,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       )
     })
 
-    it('fails a --once run unless a delayed event becomes claimable before the timeout', async () => {
+    it('fails with --once unless a delayed event becomes due before --timeout', async () => {
       const setNextAttempt = (time: string) => admin.query(`UPDATE outbox.queue SET next_at = '${time}'`)
       await admin.query(insertEvents([2]))
       // Delay the event, as happens when a crashed relay's lease expires.
@@ -337,7 +340,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       })
     })
 
-    it('reports a read-only database within the --once timeout', async () => {
+    it('fails with --once and reports the cause if the database is read-only', async () => {
       const [enableReadOnly, disableReadOnly] =
         engine === 'postgres'
           ? ['ALTER ROLE app SET default_transaction_read_only = on', 'ALTER ROLE app RESET ALL']
@@ -377,7 +380,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     expect(code).toBe(1)
   })
 
-  it('migrate takes over an outbox when the configuration file sets takeOverFrom', async () => {
+  it("migrate changes the outbox's installation name if the configuration file sets takeOverFrom", async () => {
     onTestFinished(async () => migrate(ownerUrl, await writeConfigOption({ takeOverFrom: 'store' })))
     const { out } = await outbox(
       ownerUrl,

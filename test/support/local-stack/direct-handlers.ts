@@ -107,7 +107,7 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     await stack.stop()
   })
 
-  it('run as the users created by the migration without leaving sessions open', async () => {
+  it('each handler runs as the database user that the migration created, leaving no session open', async () => {
     await run(start('canary'))
     expect(await run(start('monitor'))).toContainEqual(expect.objectContaining({ destination: 'queue', due: 1 }))
 
@@ -118,13 +118,13 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     await expect.poll(() => query(sessionsSql[engine]), { timeout: 60_000 }).toEqual([])
   })
 
-  it('do nothing on a keep-active invocation', async () => {
+  it('the relay and migrate handlers do nothing when invoked only to keep the function active', async () => {
     for (const handler of ['relay', 'migrate'] as const) {
       expect(await run(start(handler, { OUTBOX_SECRET_ARN: 'unusable' }), keepActiveEvent)).toBeNull()
     }
   })
 
-  it('restore the routes when CloudFormation rolls back a migration that had succeeded', async () => {
+  it('the migrate handler restores the routes when CloudFormation rolls back a successful migration', async () => {
     const cloudFormation = await startCloudFormationEndpoint()
     onTestFinished(() => cloudFormation.stop())
     const Settings = {
@@ -150,7 +150,7 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     expect(await deliverOne(relay)).toMatchObject({ type: 'OrderPlaced' })
   })
 
-  it('wait for the permissions of a new role when Terraform invokes the migration', async () => {
+  it('the migrate handler waits for IAM permissions to propagate when Terraform invokes it', async () => {
     const propagating = await startDenyingSecrets(stack.description.endpoint, [
       loginSecretArn('owner'),
       loginSecretArn('relay'),
@@ -162,7 +162,7 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     expect(propagating.stillDenied()).toEqual([])
   })
 
-  it('keep a warm relay delivering after a single-user password rotation', async () => {
+  it('a warm relay keeps delivering after a single-user password rotation', async () => {
     await run(relay)
     const before = await readRelayCredentials()
     const rotator = start('migrate', { OUTBOX_ROTATION_STRATEGY: 'single-user' })
@@ -180,7 +180,7 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     }
   })
 
-  it('rotate to the alternate user without interrupting delivery', async () => {
+  it('the relay keeps delivering after its secret rotates to the alternate database user', async () => {
     await rotateRelay(migrate)
 
     expect((await readRelayCredentials()).username).toBe('local_relay_2')
@@ -190,7 +190,7 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     expect(await deliverOne(relay)).toMatchObject({ type: 'OrderPlaced' })
   })
 
-  it('continue with a new pool when their stored settings change', async () => {
+  it('the relay applies changed settings from Secrets Manager without leaving sessions open', async () => {
     // The canary has run, so its secret is free to hold the settings.
     const SecretId = loginSecretArn('canary')
     const reloading = start('relay', { OUTBOX_SETTINGS_SECRETS: SecretId })

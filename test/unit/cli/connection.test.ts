@@ -10,7 +10,7 @@ const dataApi = { OUTBOX_CLUSTER_ARN: clusterArn, OUTBOX_SECRET_ARN: secretArn, 
 const url = 'postgres://app@127.0.0.1/orders'
 const withPassword = 'postgres://app:hunter2@127.0.0.1/orders'
 
-describe("a command's connection", () => {
+describe("the CLI's database connection", () => {
   it.each<[string, Partial<ConnectionOptions>, Record<string, string>, object]>([
     [
       '--database-url instead of OUTBOX_DATABASE_URL',
@@ -82,7 +82,7 @@ describe("a command's connection", () => {
     })
   })
 
-  it('asks for a URL if the configuration file has no cluster ARN', () => {
+  it('requires a database URL if the configuration file has no cluster ARN', () => {
     const cluster = {
       endpoint: { engine: 'postgres', host: 'localhost' },
       secretArn: `${secretArn}-AbCdEf`,

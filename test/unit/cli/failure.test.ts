@@ -6,27 +6,24 @@ import { ConfigurationError, SchemaError, SqlError } from '../../../src/core/mod
 const sqlError = (sqlState: string | undefined, message: string): SqlError =>
   new SqlError('permanent', message, { errorName: 'DatabaseErrorException', sqlState })
 
-describe("a command's failure", () => {
-  it('is a usage error when a setting is invalid', () => {
+describe('describeFailure', () => {
+  it('returns the usage exit code for a ConfigurationError', () => {
     expect(describeFailure(new ConfigurationError('OUTBOX_DATABASE', 'OUTBOX_DATABASE is not set.'))).toEqual({
       line: 'OUTBOX_DATABASE is not set',
       code: exitCode.usage,
     })
   })
 
-  it('is a schema error when the schema is incompatible', () => {
+  it('returns the schema exit code for a SchemaError', () => {
     expect(describeFailure(new SchemaError('version 2 is too new')).code).toBe(exitCode.schema)
   })
 
-  it.each(['42P01', '42883', '3F000'])(
-    'is a schema error that suggests migrating when the outbox is missing (%s)',
-    (state) => {
-      const failure = describeFailure(sqlError(state, 'relation "outbox.meta" does not exist'))
+  it.each(['42P01', '42883', '3F000'])('suggests outbox migrate if the outbox is missing (SQLSTATE %s)', (state) => {
+    const failure = describeFailure(sqlError(state, 'relation "outbox.meta" does not exist'))
 
-      expect(failure.code).toBe(exitCode.schema)
-      expect(failure.line).toMatch(/^no outbox was found. Run "outbox migrate": relation/)
-    },
-  )
+    expect(failure.code).toBe(exitCode.schema)
+    expect(failure.line).toMatch(/^no outbox was found. Run "outbox migrate": relation/)
+  })
 
   it.each([
     [{ sqlState: '42P01' }, 'relation "ddl_log" does not exist'],
@@ -34,13 +31,13 @@ describe("a command's failure", () => {
     [{ sqlState: '42883' }, 'function log_change() does not exist'],
     [{ errorNumber: 1146 }, "Table 'shop.changes' doesn't exist"],
     [{ errorNumber: 1305 }, 'PROCEDURE shop.log_change does not exist'],
-  ])('does not report a missing outbox when a trigger fails with %j: %s', (codes, message) => {
+  ])('does not report a missing outbox if an unrelated object is missing (%j, %s)', (codes, message) => {
     const error = new SqlError('permanent', message, { errorName: 'DatabaseError', ...codes })
 
     expect(describeFailure(error)).toEqual({ line: message, code: exitCode.schema })
   })
 
-  it('uses the general failure exit code for any other error', () => {
+  it('returns the general failure exit code for errors unrelated to usage or the schema', () => {
     expect(describeFailure(sqlError('42501', 'permission denied'))).toEqual({
       line: 'permission denied',
       code: exitCode.failed,
@@ -49,7 +46,7 @@ describe("a command's failure", () => {
     expect(describeFailure('thrown text')).toEqual({ line: 'thrown text', code: exitCode.failed })
   })
 
-  it('is printed on one line even if the message contains control characters', () => {
+  it('returns a single line even if the message contains control characters', () => {
     const { line } = describeFailure(new Error('first\n  second\tthird\u001b[2J.'))
 
     expect(line).toBe('first second third\\u001b[2J')

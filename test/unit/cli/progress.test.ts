@@ -32,7 +32,7 @@ describe('the progress indicator', () => {
     expect(terminal.errText()).toMatch(/\r +\r$/)
   })
 
-  it('prints nothing without a terminal', async () => {
+  it('prints nothing if stderr is not a terminal', async () => {
     const terminal = fakeTerminal({ watched: false })
     const work = withProgress(terminal, 'reading', () => new Promise((resolve) => setTimeout(resolve, 5000)))
 

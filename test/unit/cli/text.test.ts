@@ -83,7 +83,7 @@ describe('terminal output', () => {
   })
 })
 
-it('a schema location includes the database only if the connection has one', () => {
+it('formatSchemaLocation omits the database if its name is empty', () => {
   expect(formatSchemaLocation('outbox', 'shop')).toBe('schema "outbox" of database "shop"')
   expect(formatSchemaLocation('outbox', '')).toBe('schema "outbox"')
 })

@@ -47,6 +47,6 @@ test.each([
   ['261222052348', '2026-12-22T05:23:48 or'],
   ['221220260523', '2026-12-22T05:23 or'],
   ['12222026052348', '2026-12-22T05:23 or'],
-])('%j is rejected as ambiguous, with both interpretations', (text, readings) => {
+])('%j is rejected as an ambiguous time, with both interpretations in the error', (text, readings) => {
   expect(() => parseTimeOption(text)).toThrow(readings)
 })

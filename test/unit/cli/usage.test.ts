@@ -140,7 +140,7 @@ describe('--help', () => {
     actionCommands
       .flatMap(({ examples }) => examples.map(([line]) => line))
       .filter((line) => !/--dry-run|^outbox send|--status pending/.test(line)),
-  )('uses a safe filter in the example %s', (line) => {
+  )('specifies a destination or status and an ID, key or limit in the example %s', (line) => {
     expect(line).toMatch(/--destination|--status failed/)
     expect(line).toMatch(/--id|--key|--limit all/)
   })
@@ -182,7 +182,7 @@ describe('--help', () => {
     expect((await run([])).out).toBe(out)
   })
 
-  it('hides options that exist only for tests', async () => {
+  it('hides the test-only --lose-messages option of outbox demo', async () => {
     expect((await run(['demo', '--help'])).out).not.toContain('lose')
   })
 })

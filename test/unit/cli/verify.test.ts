@@ -48,7 +48,7 @@ it.each([
   ["Access denied for user 'alice'@'laptop.corp.example'", "Access denied for user 'alice'@'<host>'"],
   ['refused at https://vpce-1.corp.example (AWS_ENDPOINT_URL)', 'refused at <URL> (AWS_ENDPOINT_URL)'],
   ['rds-db:connect, $1::date at 12:30:45', 'rds-db:connect, $1::date at 12:30:45'],
-])('verify masks the addresses in: %s', (text, masked) => {
+])('verify masks only host names, IP addresses and URLs in: %s', (text, masked) => {
   const url = 'postgres://alice@db.example.com:5432/shop'
 
   expect(maskAddresses(text, { databaseOptions: { kind: 'direct', url }, address: url })).toBe(masked)

@@ -43,16 +43,16 @@ describe('wrapProse', () => {
     expect(lines.join(' ')).toBe(text)
   })
 
-  it.each([undefined, 0, 13])('leaves 13 characters alone if the width is %s', (width) => {
+  it.each([undefined, 0, 13])('does not wrap a 13-character line if the width is %s', (width) => {
     expect(wrapProse('one two three', width)).toEqual(['one two three'])
   })
 })
 
-it('aligns a wrapped field with the text of its bullet', () => {
+it('fieldLines indents a wrapped list item to align with the text after its bullet', () => {
   expect(fieldLines([['failed', '- one two three']], 17)).toEqual(['failed  - one two', '          three'])
 })
 
-it('moves the prose column below its row if the table is too wide', () => {
+it('proseTableLines moves the last column below its row if the table is too wide', () => {
   const columns = [
     { title: 'ROW', value: () => '7' },
     { title: 'REASON', value: () => 'one two three' },
@@ -61,8 +61,8 @@ it('moves the prose column below its row if the table is too wide', () => {
   expect(proseTableLines(columns, [{}], 10)).toEqual(['ROW', '7', '  one two', '  three'])
 })
 
-describe('stderr', () => {
-  it('wraps a message', () => {
+describe('withWrappedMessages', () => {
+  it("wraps a message on stderr to the terminal's width", () => {
     const terminal = { ...fakeTerminal(), errWidth: 15 }
 
     withWrappedMessages(terminal).err('outbox: one two three\n')
@@ -84,7 +84,7 @@ describe('stderr', () => {
 })
 
 it.each(['--help', 'list --help', 'replay --help', 'adopt --help'])(
-  'fits the prose of %s in 80 columns',
+  'the output of %s fits in 80 columns, except for example commands',
   async (line) => {
     const terminal = { ...fakeTerminal(), outWidth: 80 }
 

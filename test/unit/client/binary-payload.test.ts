@@ -8,7 +8,7 @@ it.each([
   ['a slice of a Buffer', Buffer.from([9, 0, 0xff, 0x80, 9]).subarray(1, 4), 'AP+A'],
   ['a Uint8Array from another VM context', runInNewContext('new Uint8Array([0, 255, 128])') as unknown, 'AP+A'],
   ['an empty Uint8Array', new Uint8Array(), ''],
-])('%s becomes a binary payload', (_, payload, base64) => {
+])('a payload that is %s is serialized as base64', (_, payload, base64) => {
   expect(JSON.parse(serializeEventPayload(payload))).toEqual({ base64 })
 })
 
@@ -19,7 +19,7 @@ it('the binary payload limit applies to the decoded size', () => {
   )
 })
 
-it('an event definition validates a binary payload as bytes', () => {
+it('defineEvent accepts a Uint8Array payload if its schema expects one', () => {
   const payload = new Uint8Array([1])
 
   expect(defineEvent('Made', { schema: z.instanceof(Uint8Array) })(payload)).toMatchObject({ payload })

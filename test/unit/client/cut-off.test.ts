@@ -5,7 +5,7 @@ import { inGatedTransaction } from '../../../src/client/drivers/kysely-gate.js'
 import { createDriverInbox } from '../../../src/client/inbox/inbox.js'
 
 test.for(['before', 'after'])(
-  'a timed-out handler keeps its connection if termination throws %s ending the session',
+  "the inbox holds a timed-out handler's connection until it returns if the driver throws %s ending the session",
   async (when) => {
     vi.useFakeTimers()
     onTestFinished(() => void vi.useRealTimers())
@@ -41,7 +41,7 @@ test.each([
   [10_000, 'while waiting for the database'],
   [400, 'increase its timeout'],
 ])(
-  'a transaction that takes nearly all of the remaining %i ms to start reports "%s"',
+  'if starting the transaction uses nearly all of the remaining %i ms, the inbox\'s error says "%s"',
   async (remainingMs, expected) => {
     vi.useFakeTimers()
     onTestFinished(() => void vi.useRealTimers())
@@ -97,7 +97,7 @@ function createRecordingKysely() {
   return { db, sent }
 }
 
-test("the Kysely gate blocks statements after a rollback without replacing the dialect's connection", async () => {
+test('a Kysely inbox transaction rejects statements after it is rolled back', async () => {
   const { db, sent } = createRecordingKysely()
   let retainedConnection!: DatabaseConnection
   const failing = inGatedTransaction(db, async (trx) => {
@@ -116,7 +116,7 @@ test("the Kysely gate blocks statements after a rollback without replacing the d
   expect(sent).toEqual(['begin', 'early', 'rollback'])
 })
 
-test('closing the Kysely gate does not affect other transactions', async () => {
+test('rolling back a Kysely inbox transaction does not block other transactions', async () => {
   const { db, sent } = createRecordingKysely()
   const members = Object.getOwnPropertyNames(db.getExecutor())
   const failing = inGatedTransaction(db, () => Promise.reject(new Error('no'))).catch(() => undefined)

@@ -56,7 +56,7 @@ describe.each(Object.entries(definitions))('an event defined with %s', (_validat
     ['payload.orderId', { ...order, orderId: 'secret' }],
     ['payload.orderId', { lines: [] }],
     ['payload.lines[1].sku', { orderId: 1, lines: [...order.lines, { sku: 'secret' }] }],
-  ])('is rejected for an invalid %s, with the path and without the value', (field, payload) => {
+  ])('is rejected for an invalid %s with an error that names the field but omits its value', (field, payload) => {
     const error = captureError(() => orderCreated(payload as Order))
 
     expect(error).toBeInstanceOf(InvalidEventError)
@@ -66,7 +66,7 @@ describe.each(Object.entries(definitions))('an event defined with %s', (_validat
     expect(error.message).not.toContain('secret')
   })
 
-  it('validates a received payload before its handler runs', async () => {
+  it('reaches its handler only if the received payload is valid', async () => {
     const handlerCalls: unknown[] = []
     const handler = orderCreated.handler<string>(({ id, data }, tx) =>
       Promise.resolve(handlerCalls.push([id, data.orderId, tx])),

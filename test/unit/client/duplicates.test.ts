@@ -10,8 +10,8 @@ function record(events: readonly NewEvent[], options: WriteOptions) {
   return recordTransaction({ query: vi.fn() }, (tx) => outbox.write(tx, events, options))
 }
 
-describe('onDuplicate', () => {
-  it("throws the original's ID if an earlier call used the key", async () => {
+describe("write's onDuplicate option", () => {
+  it('"throw" raises DuplicateEvent with the original event\'s ID if an earlier call used the idempotencyKey', async () => {
     let originalIds: readonly string[] = []
 
     const recording = recordTransaction({ query: vi.fn() }, async (tx) => {
@@ -23,14 +23,14 @@ describe('onDuplicate', () => {
     await expect(recording).rejects.toMatchObject({ code: 'DuplicateEvent', eventId: originalIds[0] })
   })
 
-  it('reports an invalid event if a key repeats within one call', async () => {
+  it('"throw" raises InvalidEvent if an idempotencyKey repeats within one call', async () => {
     const recording = record([keyed, unkeyed, unkeyed, keyed], { onDuplicate: 'throw' })
 
     await expect(recording).rejects.toMatchObject({ code: 'InvalidEvent', field: 'idempotencyKey' })
     await expect(recording).rejects.toThrow('events[0] and events[3]')
   })
 
-  it.each(['skip', undefined] as const)('skips a duplicate if it is %s', async (onDuplicate) => {
+  it.each(['skip', undefined] as const)('a duplicate event is skipped if onDuplicate is %s', async (onDuplicate) => {
     const { events } = await record([keyed, keyed], { onDuplicate })
 
     expect(events).toHaveLength(1)
@@ -39,19 +39,19 @@ describe('onDuplicate', () => {
   it.each([
     ['error', '"error"'],
     [true, 'a value of type boolean'],
-  ])('rejects the value %s', async (onDuplicate, description) => {
+  ])('the invalid value %s is rejected', async (onDuplicate, description) => {
     const recording = record([keyed], { onDuplicate } as WriteOptions)
 
     await expect(recording).rejects.toThrow(`onDuplicate must be "skip" or "throw", not ${description}`)
   })
 
-  it('rejects "throw" if it is passed without an options object', async () => {
+  it('passing "throw" instead of an options object is rejected', async () => {
     const recording = record([keyed], 'throw' as unknown as WriteOptions)
 
     await expect(recording).rejects.toThrow('options must be an object such as { onDuplicate: "throw" }')
   })
 
-  it('skips a duplicate if a bound write is passed to map', async () => {
+  it('a duplicate event is skipped if Array.map passes its index as the options argument', async () => {
     const { events } = await recordTransaction({ query: vi.fn() }, (tx) =>
       Promise.all([[keyed], [keyed]].map(outbox.write.bind(outbox, tx))),
     )

@@ -39,7 +39,7 @@ describe('eventHandler', () => {
   })
 
   test.each([{ data: null }, { specversion: '1.0' }])(
-    'ignores an event of another type that has %j',
+    'ignores an event that has %j if its type has no handler',
     async (fields) => {
       await handle({ id: 'e1', type: 'Other', ...fields })
 
@@ -47,7 +47,7 @@ describe('eventHandler', () => {
     },
   )
 
-  test('passes an incomplete event to a matching handler', async () => {
+  test('calls the matching handler even if the event has no data or specversion', async () => {
     await handle({ id: 'e1', type: 'OrderPlaced' })
     await eventHandler(inbox, { '*': effect })({ id: 'e1' } as ReceivedEvent)
 
@@ -55,7 +55,7 @@ describe('eventHandler', () => {
   })
 })
 
-describe('a handler whose name is a pattern', () => {
+describe('a handler registered under an unsupported wildcard pattern', () => {
   test.each([
     ['Order*', 'OrderPlaced', 1],
     ['Order*', 'Order', 1],

@@ -75,11 +75,11 @@ it('a CloudEvent is parsed regardless of its content type', () => {
   expect(fromKafka({ value, headers: { 'content-type': 'application/octet-stream' } })).toEqual(cloudEvent)
 })
 
-it('a tombstone from the relay has null data', () => {
+it('fromKafka returns null data for a tombstone from the relay', () => {
   expect(fromKafka({ value: null, headers: { eventId: id, eventType: type } })).toEqual({ id, type, data: null })
 })
 
-it('the unsigned type header cannot change a signed CloudEvent', () => {
+it('fromVerifiedWebhook ignores the unsigned outbox-event-type header if the body is a CloudEvent', () => {
   expect(fromVerifiedWebhook(JSON.stringify(cloudEvent), { 'webhook-id': id, 'outbox-event-type': 'Other' })).toEqual(
     cloudEvent,
   )
@@ -94,13 +94,13 @@ it.each(
     'a webhook with a malformed event type header': () =>
       fromVerifiedWebhook('"private"', { 'webhook-id': id, 'outbox-event-type': '%' }),
   }),
-)('%s is rejected without being quoted', (_, read) => {
+)('%s is rejected with an error that omits the message body', (_, read) => {
   expect(read).toThrow(InvalidEventError)
   expect(read).not.toThrow('private')
 })
 
 it.each([undefined, '0197f3a2-5b1c-7d3e-8f00-000000000001'])(
-  'a parsed CloudEvent keeps its class with replay ID %s',
+  'fromKafka preserves the class of a deserialized CloudEvent if the replay ID header is %s',
   (replayId) => {
     class Parsed {
       readonly specversion = '1.0'
@@ -126,7 +126,7 @@ it.each([undefined, '0197f3a2-5b1c-7d3e-8f00-000000000001'])(
   },
 )
 
-it('adds the replay ID to a parsed CloudEvent whose prototype has no constructor', () => {
+it('fromKafka adds the replay ID to a deserialized CloudEvent whose prototype has no constructor', () => {
   const fields = { specversion: '1.0', id, type, data }
   const value = Object.assign(Object.create(Object.create(null) as object) as object, fields)
 

@@ -2,17 +2,20 @@ import { expect, test } from 'vitest'
 import { createInbox, createOutbox as forPrisma } from '../../../src/client/drivers/prisma.js'
 import { createOutbox } from '../../../src/client/drivers/sql.js'
 
-test.each([[undefined], [[]], [{ rows: [] }]])('a plain wrapper whose query returns %o can write', async (result) => {
-  const sent: string[] = []
-  const query = (sql: string) => {
-    sent.push(sql)
-    return Promise.resolve(result)
-  }
+test.each([[undefined], [[]], [{ rows: [] }]])(
+  'write accepts a custom transaction object whose query method returns %o',
+  async (result) => {
+    const sent: string[] = []
+    const query = (sql: string) => {
+      sent.push(sql)
+      return Promise.resolve(result)
+    }
 
-  await createOutbox().write({ query }, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }])
+    await createOutbox().write({ query }, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }])
 
-  expect(sent.at(-1)).toMatch(/events/)
-})
+    expect(sent.at(-1)).toMatch(/events/)
+  },
+)
 
 test('the inbox accepts a Prisma client that is a function, such as a deep mock', async () => {
   const database = Object.assign(() => undefined, { $transaction: () => Promise.reject(new Error('it has begun')) })

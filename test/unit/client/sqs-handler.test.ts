@@ -28,13 +28,13 @@ async function deliver(batch: unknown, context?: unknown, effect = () => Promise
   return { handled, failed: batchItemFailures.map(({ itemIdentifier }) => itemIdentifier), errors }
 }
 
-describe("sqsHandler's input", () => {
-  test('can be the array that EventBridge Pipes passes', async () => {
+describe('sqsHandler', () => {
+  test('accepts the array of records that EventBridge Pipes passes', async () => {
     expect(await deliver([message('a', { eventSource: 'aws:sqs' })])).toMatchObject({ handled: ['a'], failed: [] })
   })
 
   test.each([{ eventSource: '' }, { eventSource: 'test' }, { eventSource: 'aws:SQS' }, { messageId: '' }])(
-    "can contain a placeholder from a service's tests: %j",
+    'accepts a mock record that has %j',
     async (placeholder) => {
       expect(await deliver({ Records: [message('a', placeholder)] })).toMatchObject({ handled: ['a'], failed: [] })
     },
@@ -43,7 +43,7 @@ describe("sqsHandler's input", () => {
   test.each([
     ['with no lock timeout if there is no Lambda context', false, undefined],
     ['with a lock timeout if there is a Lambda context', true, { getRemainingTimeInMillis: () => 60_000 }],
-  ])('without a receive count is handled %s', async (_, isLimited, context) => {
+  ])('handles a record that is missing ApproximateReceiveCount %s', async (_, isLimited, context) => {
     query.mockClear()
 
     await deliver([message('a', { attributes: {} })], context)
@@ -58,7 +58,7 @@ describe("sqsHandler's input", () => {
     ['an Amazon MQ batch', [message('a', { eventSource: 'aws:mq' })], 'record 0 is from aws:mq'],
     ['an array of EventBridge events', [{ 'detail-type': 'A', detail: {} }], 'record 0 has no messageId'],
     ['a batch with a null record', { Records: [message('a'), null] }, 'record 1 has no messageId'],
-  ])('fails the invocation if it is %s', async (_, batch, problem) => {
+  ])('fails the invocation if the input is %s', async (_, batch, problem) => {
     await expect(deliver(batch)).rejects.toThrow(`the input is not a batch from SQS: ${problem}.`)
   })
 
@@ -75,7 +75,7 @@ describe("sqsHandler's input", () => {
     })
   })
 
-  test('keeps the order of FIFO messages that have lost their attributes', async () => {
+  test('skips the FIFO messages after a failed one, even if they have no MessageGroupId', async () => {
     const fifo = { eventSourceARN: 'arn:aws:sqs:us-east-1:111122223333:stock.fifo' }
     const batch = [message('a', fifo), message('b', { ...fifo, body: '' }), message('c', fifo)]
 
@@ -83,7 +83,7 @@ describe("sqsHandler's input", () => {
   })
 })
 
-describe("a consumer's log", () => {
+describe('consumer logging', () => {
   const lines: string[] = []
   beforeEach(() => {
     lines.length = 0
@@ -170,7 +170,7 @@ describe("a consumer's log", () => {
     expect(lines[0]).not.toContain('secret')
   })
 
-  test('includes a failure that sqsRecordHandler rethrows', async () => {
+  test('records a failure that sqsRecordHandler rethrows', async () => {
     const error = paymentError({ status: 402 })
     const handleRecord = sqsRecordHandler(inbox, { A: () => Promise.reject(error) })
 
@@ -180,7 +180,7 @@ describe("a consumer's log", () => {
     expect(lines[0]).not.toContain('secret')
   })
 
-  test('is replaced by onFailure, which receives only the message that failed', async () => {
+  test('is replaced by onFailure, which is called for a failed message but not for skipped ones', async () => {
     const onFailure = vi.fn()
 
     const { batchItemFailures } = await sqsHandler(inbox, handlers, { onFailure })(batch)
@@ -218,21 +218,21 @@ describe("a consumer's log", () => {
     const bothFailed = { batchItemFailures: [{ itemIdentifier: 'a' }, { itemIdentifier: 'b' }] }
 
     test.for([undefined, 0, 10_000])(
-      'stays empty while the callbacks are awaited concurrently (timeout: %s)',
+      'sqsHandler awaits the callbacks concurrently and logs nothing (function timeout: %s)',
       async (timeoutMs) => {
         expect(await invoke(() => sleep(300), timeoutMs)).toEqual({ ms: 300, result: bothFailed })
         expect(lines).toEqual([])
       },
     )
 
-    test('includes a failure whose callback rejects', async () => {
+    test("a message's failure is logged if onFailure rejects", async () => {
       const report = (id: string) => (id === 'b' ? Promise.reject(new TypeError('the tracker is down')) : sleep(5))
 
       expect(await invoke((_, { messageId }) => report(messageId))).toEqual({ ms: 5, result: bothFailed })
       expect(lines).toEqual([notHandled('b')])
     })
 
-    test('includes a failure once if its callback is still pending at the deadline', async () => {
+    test("a message's failure is logged once if onFailure is still pending at the Lambda deadline", async () => {
       const report = (id: string) =>
         id === 'a' ? sleep(20_000).then(() => Promise.reject(new Error('too late'))) : sleep(5)
 
@@ -240,7 +240,7 @@ describe("a consumer's log", () => {
       expect(lines).toEqual([notHandled('a')])
     })
 
-    test('stays empty if onFailure throws, which fails the invocation after earlier callbacks finish', async () => {
+    test('a synchronous throw from onFailure fails the invocation after earlier callbacks finish', async () => {
       const callbackError = new Error('fail the batch')
       const onFailure = (_: unknown, { messageId }: { messageId: string }) => {
         if (messageId === 'b') {
@@ -262,7 +262,7 @@ describe("a consumer's log", () => {
       (record: object) => [record],
     ],
     ['sqsRecordHandler', () => sqsRecordHandler(inbox, handlers), (record: object) => record],
-  ])('reports the first event of each type that %s drops, except for canaries', async (_, create, toInput) => {
+  ])('reports the first non-canary event of each type that %s has no handler for', async (_, create, toInput) => {
     const handle = create()
 
     for (const record of [
@@ -282,7 +282,7 @@ describe("a consumer's log", () => {
   })
 })
 
-describe('the function timeout', () => {
+describe('the Lambda deadline', () => {
   afterEach(() => vi.useRealTimers())
   function createContext(timeoutMs: number) {
     vi.useFakeTimers()
@@ -296,7 +296,7 @@ describe('the function timeout', () => {
     [3_000, 375],
     [60_000, 500],
   ])(
-    'of %i ms reserves %i ms for the response, regardless of how long earlier messages took',
+    'with a %i ms timeout, sqsHandler returns %i ms early and reports unfinished messages as failed',
     async (timeoutMs, leftMs) => {
       const context = createContext(timeoutMs)
       const slow = () => new Promise<void>((resolve) => setTimeout(resolve, timeoutMs * 0.6))
@@ -313,13 +313,13 @@ describe('the function timeout', () => {
     },
   )
 
-  test('leaves no timer behind', async () => {
+  test('sqsHandler leaves no timer running after it returns', async () => {
     await deliver([message('a', { attributes: { ApproximateReceiveCount: '1' } })], createContext(3_000))
 
     expect(vi.getTimerCount()).toBe(0)
   })
 
-  test('prevents handlers from starting once it has passed', async () => {
+  test('sqsHandler starts no handler after the deadline', async () => {
     expect(await deliver([message('a')], createContext(-1))).toMatchObject({
       handled: [],
       errors: [{ code: 'HandlerTimedOut' }],
@@ -327,7 +327,7 @@ describe('the function timeout', () => {
   })
 
   test.each([0, {}, null, ...[undefined, 0, Infinity].map((ms) => ({ getRemainingTimeInMillis: () => ms }))])(
-    'is not enforced if the second argument is %o',
+    'sqsRecordHandler enforces no deadline if the context argument is %o',
     async (context) => {
       const slow = () => new Promise((resolve) => setTimeout(resolve, 5))
 

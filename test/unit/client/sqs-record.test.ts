@@ -35,7 +35,7 @@ const cloudEvent = {
 const envelope = JSON.parse(readExample('sns envelope')) as object
 const busEnvelope = JSON.parse(readExample('eventbridge cloudevents')) as object
 
-describe('reading an SQS record', () => {
+describe('fromSqs', () => {
   it.each([
     ['without an envelope', () => parseRecord(readExample('cloudevents'), true)],
     ['without message attributes', () => parseRecord(readExample('cloudevents'))],
@@ -70,25 +70,28 @@ describe('reading an SQS record', () => {
     ["another producer's CloudEvent", { ...cloudEvent, id: 'theirs' }],
     ['an SNS envelope', envelope],
     ['an EventBridge envelope', busEnvelope],
-  ])('finds the event if its raw payload looks like %s', (_what, data) => {
+  ])('does not unwrap a raw payload that looks like %s', (_what, data) => {
     expect(parseRecord(JSON.stringify(data), true)).toEqual({ id, type: 'OrderCreated', data, traceparent })
   })
 })
 
-describe('an SQS message in another shape', () => {
+describe('fromSqs with input other than an unmodified Lambda record', () => {
   const raw = { id, type: 'OrderCreated', data: { orderId: 42 }, traceparent }
   const readParsedBody = (body: unknown) => fromSqs({ messageId: 'm1', body })
 
-  it('is read as the SDK returns it', () => {
+  it('reads a message returned by the AWS SDK', () => {
     expect(fromSqs({ Body: readExample('cloudevents') })).toMatchObject(cloudEvent)
     expect(fromSqs({ Body: readExample('raw'), MessageAttributes: Object.fromEntries(attributes) })).toEqual(raw)
   })
 
-  it.each(['cloudevents', 'sns envelope', 'eventbridge cloudevents'])('is read with a parsed body: %s', (name) => {
-    expect(readParsedBody(JSON.parse(readExample(name)))).toMatchObject(cloudEvent)
-  })
+  it.each(['cloudevents', 'sns envelope', 'eventbridge cloudevents'])(
+    'reads a body that is already parsed (%s)',
+    (name) => {
+      expect(readParsedBody(JSON.parse(readExample(name)))).toMatchObject(cloudEvent)
+    },
+  )
 
-  it("is read after middy's event normalizer has parsed the message in the SNS envelope", () => {
+  it("reads an SNS envelope whose Message was parsed by middy's event normalizer", () => {
     expect(readParsedBody({ ...envelope, Message: cloudEvent })).toEqual(cloudEvent)
     expect(readParsedBody({ ...envelope, Message: raw.data })).toEqual(raw)
   })
@@ -137,7 +140,7 @@ describe('an SQS record that is not an event', () => {
       JSON.stringify(s3),
       'an EventBridge envelope for "Object Created" from aws.s3, but no outbox event ID',
     ],
-  ])('is rejected without being quoted: %s', (_what, body, reason) => {
+  ])('is rejected without its body in the error if it is %s', (_what, body, reason) => {
     expect(() => parseRecord(body)).toThrow(
       expect.objectContaining({
         code: 'InvalidEvent',

@@ -30,7 +30,7 @@ test.each([
   ["zod's record", z.record(z.string(), user), { alice: row }, 'payload.*.passwordHash'],
   ["valibot's record", v.record(v.string(), v.object({ id: v.string() })), { alice: row }, 'payload.*.passwordHash'],
   ['an email address as a key', z.object({}), { 'alice@example.com': 1 }, 'payload.*'],
-])('with %s, a definition warns once about undeclared fields without removing them', (_, schema, payload, paths) => {
+])('defineEvent warns once about undeclared payload fields without removing them (%s)', (_, schema, payload, paths) => {
   const [registered, copy] = [define(schema), structuredClone(payload)]
 
   // Build the event twice to show that only the first call warns.
@@ -57,13 +57,16 @@ test.each([
 test.each([
   [99, 1],
   [100, 0],
-])('after %i payloads, an undeclared field causes %i warnings', (payloads, expected) => {
-  const registered = define(user)
+])(
+  'only the first 100 payloads are checked for undeclared fields (earlier payloads: %i, warnings: %i)',
+  (payloads, expected) => {
+    const registered = define(user)
 
-  for (let count = 0; count < payloads; count++) {
-    registered({ id: 'u1' })
-  }
-  registered(row)
+    for (let count = 0; count < payloads; count++) {
+      registered({ id: 'u1' })
+    }
+    registered(row)
 
-  expect(warnings).toHaveLength(expected)
-})
+    expect(warnings).toHaveLength(expected)
+  },
+)

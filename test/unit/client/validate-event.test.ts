@@ -81,7 +81,7 @@ describe('a payload', () => {
     ['a bigint', 1n],
     ['a symbol', Symbol('s3cret')],
     ['Infinity', Infinity],
-  ])('is rejected with the path if encoding would lose %s', (description, value) => {
+  ])("is rejected with the field's path if it contains %s", (description, value) => {
     expect(captureRejection({ payload: value }).field).toBe('payload')
 
     const { message } = captureRejection({ payload: { lines: [{}, { value }] } })
@@ -111,7 +111,7 @@ describe('a payload', () => {
   })
 })
 
-describe('an argument that is not a list of events', () => {
+describe('outbox.write', () => {
   test.each<[string, unknown, string]>([
     [
       'a single event outside an array',
@@ -129,7 +129,7 @@ describe('an argument that is not a list of events', () => {
       [{ eventType: 'OrderCreated', payload: {} }, null],
       'events[1] must be an object, not null',
     ],
-  ])('is rejected with a clear error: %s', async (_what, events, message) => {
+  ])('throws InvalidEvent if it is passed %s', async (_what, events, message) => {
     const outbox = createOutbox()
     const written = outbox.write({} as DataApiTransaction, events as NewEvent[])
 
@@ -137,7 +137,7 @@ describe('an argument that is not a list of events', () => {
   })
 })
 
-describe('an event field', () => {
+describe('event field validation', () => {
   test.each<[string, string, object]>([
     ['empty', 'eventType', { eventType: '' }],
     ['256 characters long', 'eventType', { eventType: 'x'.repeat(256) }],
@@ -163,14 +163,14 @@ describe('an event field', () => {
     ['an invalid Date', 'availableAt', { availableAt: new Date(NaN) }],
     ['a string', 'availableAt', { availableAt: '2026-01-01' }],
     ['too far in the future', 'availableAt', { availableAt: new Date(8.64e15) }],
-  ])('that is %s is named in the error (%s)', (_, field, overrides) => {
+  ])('rejects a value that is %s for %s', (_, field, overrides) => {
     const error = captureRejection(overrides)
 
     expect(error.field).toBe(field)
     expect(error.message).not.toMatch(/\n/)
   })
 
-  test('is accepted at its length limits', () => {
+  test('accepts a 255-byte eventType and orderingKey with an empty aggregateId', () => {
     const longest = 'ä'.repeat(127) + 'x'
 
     expect(toEventRow(buildEvent({ eventType: longest, orderingKey: longest, aggregateId: '' }), id)).toMatchObject({
@@ -180,7 +180,7 @@ describe('an event field', () => {
     })
   })
 
-  test('is omitted if it is undefined or null', () => {
+  test('omits an optional field that is undefined or null', () => {
     expect(toEventRow(buildEvent({ orderingKey: undefined, destination: null }), id)).toEqual({
       id,
       eventType: 'OrderCreated',
@@ -188,7 +188,7 @@ describe('an event field', () => {
     })
   })
 
-  test('is converted to text if it holds headers or a time', () => {
+  test('converts headers to JSON and availableAt to an ISO string', () => {
     expect(toEventRow(buildEvent({ headers: { tenant: 't1' }, availableAt: new Date(0) }), id)).toMatchObject({
       headers: '{"tenant":"t1"}',
       availableAt: '1970-01-01T00:00:00.000Z',

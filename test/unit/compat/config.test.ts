@@ -5,7 +5,7 @@ import { upgradeLocalConfig } from '../../../src/compat/local-config.js'
 const buildCatchAllRoute = (to: string): object => ({ eventType: '*', to })
 const orders = { eventType: 'Order*', to: 'queue' }
 
-describe('a configuration in the format of commit 6b76a10', () => {
+describe('a legacy configuration (commit 6b76a10)', () => {
   it.each([
     ['a default destination', { routes: [orders], default: 'bus' }, { routes: [orders, buildCatchAllRoute('bus')] }],
     [
@@ -36,7 +36,7 @@ describe('a configuration in the format of commit 6b76a10', () => {
   })
 
   it.each([{ schema: 'managed' }, { schema: 'public' }, { routes: [orders] }, null])(
-    '%j keeps its current meaning',
+    'is left unchanged by outbox local if it is %j',
     (config) => {
       expect(upgradeLocalConfig(config)).toEqual({ value: config, warnings: [], environment: {} })
     },
@@ -47,11 +47,11 @@ describe('a configuration in the format of commit 6b76a10', () => {
     [{ default: 7 }, /^default .*7/],
     [{ schema: 'a', cluster: { schema: 'b' } }, /^cluster.schema .*"b".*"a"/],
     [{ cleanupRows: 0 }, /^cleanupRows .*0/],
-  ])('%j is rejected using its original property name', (config, message) => {
+  ])('is rejected with the legacy property name in the error if it is %j', (config, message) => {
     expect(() => upgradeLocalConfig(config)).toThrow(message)
   })
 
-  it('keeps the settings and the default bus of a flat local file', () => {
+  it('keeps its top-level relay settings and default bus when outbox local upgrades it', () => {
     const { value, environment } = upgradeLocalConfig({
       routes: [orders],
       retryCapMs: '2000',

@@ -21,7 +21,7 @@ function read(contents: string | Buffer): { readonly config: PartialConfig; read
   return { config: useConfigFile(file, parsePartialConfig, (line) => warnings.push(line.slice(file.length))), warnings }
 }
 
-describe('a configuration file', () => {
+describe('loading a configuration file', () => {
   const config = { source: 'https://example.com/*shop*/', routes: [{ eventType: 'Größe📦*', to: 'bus' }] }
   const clean = JSON.stringify(config, null, 2)
 
@@ -35,7 +35,7 @@ describe('a configuration file', () => {
     ['a Latin-1 comment', Buffer.concat([Buffer.from('// Größe\n', 'latin1'), Buffer.from(clean)])],
     ['trailing commas', clean.replace('}', ',},').replace(']', '],')],
     ['$schema', JSON.stringify({ $schema: './config.schema.json', ...config })],
-  ])('gives the same result with %s', (_, contents) => {
+  ])('succeeds without warnings for a file with %s', (_, contents) => {
     expect(read(contents)).toEqual({ config, warnings: [] })
   })
 
@@ -70,7 +70,7 @@ describe('a configuration file', () => {
     ['deep nesting', '['.repeat(100_000), ':1:33: the file is nested deeper than the limit of 32 levels'],
     ['too many values', `[${'1,'.repeat(60_000)}]`, ':1:100000: the file exceeds the limit of 50000 values'],
     ['too many bytes', ' '.repeat(1024 * 1024 + 1), ': the file is larger than the limit of 1 MiB'],
-  ])("is rejected with the error's location if it has %s", (_, contents, message) => {
+  ])("fails with the error's location if the file has %s", (_, contents, message) => {
     expect(() => read(contents)).toThrow(file + message)
   })
 
@@ -81,7 +81,7 @@ describe('a configuration file', () => {
     })
   })
 
-  it('warns about padded and repeated patterns without changing them', () => {
+  it('warns about route patterns that are duplicated or end with whitespace', () => {
     const routes = ['Order* ', 'Paid', 'Paid'].map((eventType) => ({ eventType, to: 'bus' }))
 
     expect(read(JSON.stringify({ routes }, null, 2))).toEqual({
@@ -113,13 +113,13 @@ describe('a configuration file', () => {
     expect(read(JSON.stringify({ routes: [{ eventType, to: 'bus' }] })).warnings).toEqual([])
   })
 
-  it('counts the warnings after the first 20', () => {
+  it('prints only the first 20 warnings and a count of the rest', () => {
     // The key is repeated 100 times after its first use, which leaves 100 - 20 warnings.
     expect(read(`{${'"relays": 1,'.repeat(101)}}`).warnings.slice(20)).toEqual([': warning: and 80 more'])
   })
 })
 
-describe('a source', () => {
+describe('the source setting', () => {
   it.each(['Order Service', 'größe', '100%', 'a[1]', 'a#b#c'])(
     '%s causes a warning, since the CloudEvents SDK rejects it',
     (source) => {
@@ -167,7 +167,7 @@ it.each([
     'openTelemetry.OTEL_EXPORTER_OTLP_HEADERS must be a string',
   ],
   [['OTEL_EXPORTER_OTLP_HEADERS=api-key=private'], 'openTelemetry must be an object'],
-])("an error about openTelemetry %j does not repeat the collector's key", (openTelemetry, problem) => {
+])('the error for the invalid openTelemetry value %j does not reveal the API key', (openTelemetry, problem) => {
   expect(() => parsePartialConfig({ openTelemetry })).toThrow(problem)
   expect(() => parsePartialConfig({ openTelemetry })).not.toThrow('private')
 })

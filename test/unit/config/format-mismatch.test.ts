@@ -25,6 +25,6 @@ test.each<[string, number, Destination, Destination, string[]]>([
   expect(findFormatMismatches({ first, second }, stored)).toHaveLength(warnings)
 })
 
-test('queues that have not been created yet cause no format warning', () => {
+test('queues that have not been created yet cause no format mismatch warning', () => {
   expect(findFormatMismatches({ raw, queue }, routing(['raw', 'queue'], []))).toEqual([])
 })

@@ -22,7 +22,7 @@ const mapHeaders = (...names: string[]): object => ({
 const mapNumberedHeaders = (count: number): object =>
   mapHeaders(...Array.from({ length: count }, (_, index) => `h${index}`))
 
-describe('message options', () => {
+describe("a destination's message options", () => {
   it.each([
     ['sqs', { ...mapNumberedHeaders(7), messageGroupId: { header: 'Tenant-Id' } }],
     ['eventbridge', { sourceByType: { 'Invoice Sent': 'shop.billing', constructor: 'a', toString: 'b' } }],
@@ -32,7 +32,7 @@ describe('message options', () => {
       { ...mapHeaders('x-tenant', 'X-Tenant'), format: 'raw', contentType: 'application/vnd.shop+json; v=2' },
     ],
     ['webhook', { headers: { 'X-Kind': { column: 'aggregate_type' }, 'X-Stage': { value: 'prod' } } }],
-  ] as const)('are accepted for %s', (kind, options) => {
+  ] as const)('valid options are accepted for type %s', (kind, options) => {
     expect(parse(kind, options)).toMatchObject(options)
   })
 
@@ -150,11 +150,11 @@ describe('message options', () => {
     ['a comma in a header name', 'debezium', mapHeaders('a,b'), 'must not contain ","'],
     ['the reserved CC header', 'rabbitmq', mapHeaders('CC'), 'must not be reserved by RabbitMQ'],
     ['an eventId header', 'kafka', mapHeaders('eventId'), 'which the relay sets itself unless ownHeaders is false'],
-  ] as const)('with %s are rejected for %s', (_, kind, options, message) => {
+  ] as const)('validation rejects %s for type %s', (_, kind, options, message) => {
     expect(() => parse(kind, options)).toThrow(message)
   })
 
-  it('count as drift if only one relay has sourceByType', () => {
+  it('adding sourceByType is detected as configuration drift', () => {
     const digests = (options: object) =>
       digestSettings({ source: 'shop', destinations: { a: { ...kinds.eventbridge, ...options } } })
 
@@ -163,7 +163,7 @@ describe('message options', () => {
     ])
   })
 
-  it("are passed to the local stack's relay", () => {
+  it('outbox local passes headers and messageGroupId to the relay', () => {
     const options = { headers: { a: { value: 'b' } }, messageGroupId: { header: 'h' } }
     const { destinations } = planResources(
       { a: { ...kinds.sqs, ...options }, b: { ...kinds.sns, ...options } },
@@ -190,7 +190,7 @@ describe('a destination name with a period', () => {
     })
   })
 
-  it('is rejected if two destinations would share a local stack variable', () => {
+  it('is rejected by outbox local if two destinations would share an environment variable', () => {
     const signed = { ...kinds.webhook, secretArn: 'arn:aws:secretsmanager:eu-west-1:111122223333:secret:a' }
 
     expect(planResources({ 'a.b': signed }, '').destinations).toMatchObject({

@@ -98,7 +98,7 @@ const captureErrorMessage = (parseInput: InputParser, value: unknown): Promise<s
 test.each([
   ...Object.entries(secretInputs).map(([name, place]) => ({ name, place, values: allSecrets })),
   ...Object.entries(otherInputs).map(([name, place]) => ({ name, place, values: recognizableSecrets })),
-])('an error about $name does not repeat a secret', async ({ place, values }) => {
+])('an error about $name does not reveal a secret pasted into the value', async ({ place, values }) => {
   const errors = await Promise.all(values.map((value) => captureErrorMessage(place, value)))
 
   expect(errors.join('')).not.toBe('')
@@ -114,7 +114,7 @@ test.each([
   ['a destination', hook],
   ['a destination', hook.replace('https://', '')],
   ['a destination', [`https://example.com?token=${PASSWORD}`]],
-])("an error about %s does not repeat a webhook's token in %j", async (name, value) => {
+])('an error about %s does not reveal the webhook token in %j', async (name, value) => {
   const error = await captureErrorMessage(otherInputs[name]!, value)
 
   expect(error).toContain('Received')
@@ -127,6 +127,6 @@ test.each([
   ['cluster.secretArn', `${secretArn} `],
   ['kafka.auth in the file', 'SCRAM-SHA-512'],
   ['webhook.url in a variable', 'ftp://example.com'],
-])('an error about %s shows %j, which has the expected form', async (name, value) => {
+])('an error about %s shows the value %j because it does not look like a secret', async (name, value) => {
   expect(await captureErrorMessage(secretInputs[name]!, value)).toContain(value)
 })

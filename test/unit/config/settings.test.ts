@@ -16,8 +16,8 @@ const environment = {
 const parse = (changes: Readonly<Record<string, string>> = {}) =>
   parseSettings(relaySettings, { ...environment, ...changes })
 
-describe('settings', () => {
-  it('have defaults for everything except the database, installation and destinations', () => {
+describe('settings from environment variables', () => {
+  it('everything except the database, installation and destinations has a default', () => {
     expect(parse()).toMatchObject({
       schema: 'outbox',
       source: null,
@@ -29,7 +29,7 @@ describe('settings', () => {
     expect(Object.isFrozen(parse())).toBe(true)
   })
 
-  it.each(Object.keys(environment))('report in one line that %s is not set', (name) => {
+  it.each(Object.keys(environment))('an empty %s causes a one-line error', (name) => {
     expect(() => parse({ [name]: '' })).toThrow(new RegExp(`^${name} is not set\\. Set it to [^\\n]+$`))
   })
 
@@ -58,7 +58,7 @@ describe('settings', () => {
       '{"q":{"type":"sqs","queueUrl":"https://x/1/q","fifo":true}}',
       'q: Unrecognized key: "fifo"',
     ],
-  ])('reject %s = %s', (name, value, message) => {
+  ])('%s = %s is rejected', (name, value, message) => {
     const attempt = (): unknown => parse({ [name]: value })
 
     expect(attempt).toThrow(message)
@@ -74,11 +74,11 @@ describe('settings', () => {
       { OUTBOX_RETRY_BASE_MS: '900', OUTBOX_RETRY_CAP_MS: '800' },
       'OUTBOX_RETRY_BASE_MS is 900, but must not exceed OUTBOX_RETRY_CAP_MS (800)',
     ],
-  ] as const)('reject the conflicting values %j', (changes, message) => {
+  ] as const)('the conflicting values %j are rejected', (changes, message) => {
     expect(() => checkRelaySettings(parse(changes))).toThrow(message)
   })
 
-  it('survive a round trip through the environment, which omits defaults', () => {
+  it('toEnvironment reproduces the parsed variables without adding defaults', () => {
     const OUTBOX_ROUTES =
       '[{"eventType":"Order*","to":["bus","queue"],"onFailure":"skip"},{"eventType":"*","to":"bus"}]'
     const values = parseSettings(migrateSettings, { ...environment, OUTBOX_ROUTES, OUTBOX_MIGRATE_SECONDS: '45' })

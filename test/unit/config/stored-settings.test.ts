@@ -30,13 +30,13 @@ function createLoader(
   return () => load(deadlineAfter(clock, 300_000))
 }
 
-it('the migration waits for its permission and for the revision that was deployed with it', async () => {
+it('the migration waits until its settings secrets are readable and contain the deployed revision', async () => {
   const load = createLoader('deployed', (ms) => (ms < 3000 ? [] : ms < 6000 ? oldParts : newParts))
 
   expect((await load()).ROUTES).toBe(buildRoutes('new'))
 })
 
-it('the migration fails instead of recording the routes of another revision', async () => {
+it('the migration fails if its settings secrets never reach the deployed revision', async () => {
   await expect(createLoader('deployed', () => oldParts)()).rejects.toThrow(
     'from 0 1: found revision old, but expected new',
   )
@@ -46,7 +46,7 @@ it.each([
   ['cannot be read', []],
   ['are only partly updated', [newParts[0]!, oldParts[1]!]],
   ['are split into more parts than it was deployed with', buildSecretParts('new', 4000)],
-])('a relay keeps its previous settings only while the secrets %s', async (_, interimSecrets) => {
+])('a relay keeps its previous settings while the secrets that store them %s', async (_, interimSecrets) => {
   let secrets = oldParts
   const staleWarnings: string[] = []
   const load = createLoader('latest', () => secrets, staleWarnings)

@@ -30,7 +30,7 @@ function createPublisher(respond: (ids: readonly string[]) => PublishResult) {
   }
 }
 
-describe('publishing a request', () => {
+describe('publishBisecting', () => {
   it('sends one request for a valid batch and none for an empty batch', async () => {
     const service = createPublisher(acceptAll)
 
@@ -64,7 +64,7 @@ describe('publishing a request', () => {
     expect(results.slice(2)).toEqual(Array.from({ length: 6 }, () => destinationFault))
   })
 
-  it('leaves the remaining messages unsent once sending is no longer allowed', async () => {
+  it('leaves the remaining messages unsent if the caller disallows further requests', async () => {
     const service = createPublisher((ids) => (ids.length > 2 ? requestFault : acceptAll(ids)))
     let requestsAllowed = 2
 

@@ -106,7 +106,7 @@ describe('the documented pattern that excludes canaries', () => {
   })
 })
 
-describe('the pattern of a canary rule', () => {
+describe("the event pattern of the canary's EventBridge rule", () => {
   const matches = (format: 'cloudevents' | 'raw', event: unknown) =>
     compilePattern(JSON.stringify(canaryPattern({ source: 'shop', ...payload, format })))(event)
 

@@ -16,7 +16,7 @@ function createBuffer(...events: readonly OutboundEvent[]): KeyedBuffer {
   return buffer
 }
 
-describe("a destination's buffer", () => {
+describe('KeyedBuffer', () => {
   it('holds back each event until the previous event with the same key is delivered', () => {
     const [a1, a2, a3] = [buildEvent('a1', 'a'), buildEvent('a2', 'a'), buildEvent('a3', 'a')]
     const buffer = createBuffer(a1, buildEvent('x'), a2, buildEvent('b1', 'b'), a3)
@@ -32,7 +32,7 @@ describe("a destination's buffer", () => {
     expect(buffer.hasReady).toBe(true)
   })
 
-  it('releases the events behind an undelivered event without blocking later ones with the same key', () => {
+  it("evictKey removes a key's waiting events without blocking events that are added later", () => {
     const first = buildEvent('a1', 'a')
     const buffer = createBuffer(first, buildEvent('a2', 'a'), buildEvent('a3', 'a'), buildEvent('x'))
 
@@ -43,7 +43,7 @@ describe("a destination's buffer", () => {
     expect(joinIds(buffer.next(10))).toBe('x a4')
   })
 
-  it('sends a previously rejected event individually', () => {
+  it('returns a previously rejected event in a separate batch', () => {
     const buffer = createBuffer(
       buildEvent('1'),
       buildEvent('2'),
@@ -57,7 +57,7 @@ describe("a destination's buffer", () => {
     expect(joinIds(buffer.next(10))).toBe('3 4')
   })
 
-  it('sends an event individually if its payload must be fetched', () => {
+  it('returns an event in a separate batch if its payload must be fetched', () => {
     const large = { ...buildEvent('large'), payload: null } as unknown as OutboundEvent
     const buffer = createBuffer(large, buildEvent('5'))
 
@@ -65,7 +65,7 @@ describe("a destination's buffer", () => {
     expect(joinIds(buffer.next(10))).toBe('5')
   })
 
-  it('keeps the position of events that did not fit into a request', () => {
+  it('putBack restores events to their original position', () => {
     const buffer = createBuffer(buildEvent('1'), buildEvent('2'), buildEvent('3'), buildEvent('4'))
     const [, second, third] = buffer.next(3)
 
@@ -74,7 +74,7 @@ describe("a destination's buffer", () => {
     expect(joinIds(buffer.next(10))).toBe('2 3 4')
   })
 
-  it('keeps a key blocked by its in-flight event after releasing all other events', () => {
+  it('keeps an ordering key blocked by its in-flight event after clear()', () => {
     const inFlightEvent = buildEvent('a1', 'a')
     const buffer = createBuffer(
       inFlightEvent,
