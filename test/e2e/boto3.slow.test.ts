@@ -15,7 +15,7 @@ if (python === undefined && process.env['CI'] === undefined) {
   )
 }
 
-describe.skipIf(python === undefined && process.env['CI'] === undefined)('boto3 as a third-party client', () => {
+describe.skipIf(python === undefined && process.env['CI'] === undefined)('boto3 as a client of the local stack', () => {
   let local: LocalProcess
 
   beforeAll(async () => {
@@ -29,7 +29,7 @@ describe.skipIf(python === undefined && process.env['CI'] === undefined)('boto3 
     await discardLocalProcesses()
   })
 
-  it('receives the events that it writes and decodes every emulated error', async () => {
+  it('receives the events that it writes and recognizes the injected AWS errors', async () => {
     // Use only the variables that the stack prints for users to paste into a shell.
     const lines = [
       ...formatReadyMessage(local.description, buildStackEnvironment(local.description)).matchAll(/(AWS_\w+)=(\S+)/g),

@@ -20,7 +20,7 @@ const config = {
 } as const
 const { stack, clients, lines } = await startTestStack({ relays: 0, config })
 
-describe('the canary of a local stack', () => {
+describe('a canary event in the local stack', () => {
   /** Writes and delivers a canary event for each bus. */
   async function sendCanaries(): Promise<void> {
     const invocation = await stack.invoke('canary')
@@ -35,7 +35,7 @@ describe('the canary of a local stack', () => {
       .poll(() => [getCanaryAges('bus').length, getCanaryAges('raw').length], { timeout: 60_000 })
       .toEqual([count, count])
 
-  it('makes a round trip through each bus and reports its latency', async () => {
+  it('makes a round trip through each bus, which is reported in the CanaryAge metric', async () => {
     await sendCanaries()
     await waitForCanaries(1)
 
@@ -57,7 +57,7 @@ describe('the canary of a local stack', () => {
     expect(records).toEqual([[{ booleanValue: true }, { booleanValue: false }, { booleanValue: false }]])
   })
 
-  it('is missing while a bus silently drops events and returns when the bus recovers', async () => {
+  it('produces no CanaryAge metric if its bus silently drops it', async () => {
     const initialCount = getCanaryAges('bus').length
     stack.faults.set({ rules: [{ service: 'events', destination: 'bus', fault: { kind: 'swallow' } }] })
 
@@ -82,7 +82,7 @@ describe('the canary of a local stack', () => {
   const waitForRawCanaries = (count: number) =>
     expect.poll(() => getCanaryAges('raw').length, { timeout: 60_000 }).toBe(count)
 
-  it('never triggers another canary', async () => {
+  it('is ignored without triggering a new canary if it comes from another installation', async () => {
     const countCanaries = () => clients.execute("SELECT count(*) FROM outbox.events WHERE event_type = 'OutboxCanary'")
     const { records } = await countCanaries()
 

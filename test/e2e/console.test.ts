@@ -258,7 +258,7 @@ describe('a console without --write', () => {
   })
 })
 
-describe('an action in batches', () => {
+describe('a console action that runs in batches', () => {
   const reason = 'the queue takes them now'
   const startAction = async (intent: Intent) => {
     const page = await openConsole('--write')
@@ -306,7 +306,7 @@ describe('an action in batches', () => {
     expect(await step(1)).toBe(0)
   })
 
-  test('requires the time bound that its preview returned', async () => {
+  test('is rejected if filter.untilMs from its preview is missing', async () => {
     const page = await openConsole('--write')
     const step = { action: 'redrive', filter: {}, maxRows: 1, reason, request: randomUUID() }
 

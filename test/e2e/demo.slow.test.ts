@@ -42,7 +42,7 @@ const expectNothingLeft = async (processes: readonly Process[]) => {
 
 describe('the demo', () => {
   it(
-    'delivers every order despite an outage and a killed relay before cleaning up',
+    'delivers every order despite an SQS outage and a killed relay, leaving no processes or files',
     async () => {
       const command = start('demo', '--json')
       await command.seen('COMMIT')
@@ -77,7 +77,7 @@ describe('the demo', () => {
   )
 
   it(
-    'reports lost messages and exits with 1',
+    'reports the missing orders and exits with 1 with --lose-messages',
     async () => {
       const { code, out, err } = await start('demo', '--lose-messages', '--json').ended
 

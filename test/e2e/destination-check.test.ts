@@ -108,7 +108,7 @@ describe('a relay whose bus does not exist', () => {
     ])
   })
 
-  it('checks again on every run and delivers once the bus exists', async () => {
+  it('calls DescribeEventBus on every run until the bus exists, then delivers the pending event', async () => {
     const initialChecks = await countCalls('events.DescribeEventBus')
     expect(await invokeRelay()).toMatchObject({ counted: 1, missing: [{ destination: 'bus' }] })
     expect(await countCalls('events.DescribeEventBus')).toBe(initialChecks + 1)

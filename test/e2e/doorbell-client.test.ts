@@ -40,7 +40,7 @@ afterAll(async () => {
   await services.stop()
 })
 
-describe('the doorbell', () => {
+describe('createDoorbell().ring()', () => {
   const [firstTimeout, laterTimeout] = [holdTimers(2000), holdTimers(500)]
 
   async function timeOut(ring: Promise<void>, timeout: HeldTimers): Promise<void> {
@@ -61,7 +61,7 @@ describe('the doorbell', () => {
     ])
   })
 
-  it('coalesces 100 rings into two invocations, the second starting after the last ring', async () => {
+  it('coalesces 100 calls into two Lambda invocations, the second starting after the last call', async () => {
     services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'latency', ms: 100 } }] })
     const initialCount = countCalls()
     const doorbell = createDoorbell()
@@ -90,7 +90,7 @@ describe('the doorbell', () => {
     ])
   })
 
-  it('times out later calls after 500 ms', async () => {
+  it('times out after 500 ms if it has been called before', async () => {
     const doorbell = createDoorbell()
     await doorbell.ring()
     services.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'latency', ms: 5000 } }] })
@@ -115,11 +115,11 @@ describe('the doorbell', () => {
   })
 })
 
-describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
+describe('createDoorbell() with OUTBOX_RING_AFTER_COMMIT', () => {
   const [timeout, halfway] = [holdTimers(3000), holdTimers(1500)]
   beforeEach(() => void vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'on'))
 
-  it('waits for a later call that takes 700 ms', async () => {
+  it('a second ring() waits for an invocation that takes 700 ms instead of timing out after 500 ms', async () => {
     const doorbell = createDoorbell()
     await doorbell.ring()
     const initialCount = services.invoked.length
@@ -130,7 +130,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     expect(services.invoked).toHaveLength(initialCount + 1)
   })
 
-  it('retries after throttling even if SDK retries are disabled', async () => {
+  it('ring() retries a throttled invocation even if SDK retries are disabled', async () => {
     vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
     const initialCount = services.invoked.length
     services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'throttle' } }] })
@@ -140,7 +140,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     expect(services.invoked).toHaveLength(initialCount + 1)
   })
 
-  it('retries when a request hangs for half of the timeout', async () => {
+  it('ring() retries an invocation that hangs for half of the timeout', async () => {
     services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'latency', ms: 5000 } }] })
     const initialCount = countCalls()
 
@@ -156,7 +156,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     expect(warnings).toEqual([])
   })
 
-  it('coalesces rings that follow a hanging call without waiting for that call', async () => {
+  it('ring() calls made while an invocation hangs share one new invocation instead of waiting', async () => {
     services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'latency', ms: 5000 } }] })
     const initialCount = countCalls()
     const doorbell = createDoorbell()
@@ -172,7 +172,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     await expect.poll(() => warnings).toEqual([expect.stringContaining('within 3000 ms')])
   })
 
-  it('warns about every failed ring', async () => {
+  it('ring() warns about every failed invocation', async () => {
     const doorbell = createDoorbell({ functionName: 'nobody' })
 
     await doorbell.ring()
@@ -185,7 +185,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     ['warns once if the process has not created a doorbell', 'on', () => undefined, 1],
     ['does not warn if the process has created a doorbell elsewhere', 'on', createDoorbell, 0],
     ['does not warn if the variable is empty', '', () => undefined, 0],
-  ])('a writer without a doorbell %s', async (_, variable, prepare, expected) => {
+  ])('writing events through a client that does not invoke the relay %s', async (_, variable, prepare, expected) => {
     vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', variable)
     Object.assign(doorbellState(), { exists: false, isChecked: false })
     prepare()
@@ -203,7 +203,7 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
 })
 
 describe('the Lambda emulator', () => {
-  it('rejects unsupported operations', async () => {
+  it('accepts only asynchronous invocations whose payload is valid JSON or omitted', async () => {
     const client = new LambdaClient(sdkOptions(services.endpoint.url))
     const invoke = (overrides: { readonly InvocationType?: 'Event'; readonly Payload?: Buffer }) =>
       client.send(new InvokeCommand({ FunctionName: 'relay', ...overrides }))

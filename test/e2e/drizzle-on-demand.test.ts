@@ -186,7 +186,7 @@ describe('createRdsDataClient() while the cluster resumes', () => {
     await expect(createService(dataApi.createRdsDataClient()).db.transaction(write)).rejects.toMatchObject({ name })
   })
 
-  test('honors the deadline of a /data-api database that uses the client', async () => {
+  test('stops waiting at the defaultDeadlineMs passed to createDataApiDatabase()', async () => {
     injectError('DatabaseResumingException', 100)
     const database = dataApi.createDataApiDatabase({
       ...target,

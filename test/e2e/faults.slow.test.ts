@@ -32,7 +32,7 @@ const count = async (table: string) => {
 const injectDataApiFault = (fault: Rule['fault'], overrides: Partial<Rule> = {}) =>
   putFaults({ service: 'rds-data', fault, ...overrides })
 
-describe('an injected Data API fault', () => {
+describe('Data API fault injection', () => {
   const insert = 'INSERT INTO probe (n) VALUES (1)'
   beforeAll(async () => {
     await clients.execute('CREATE TABLE probe (n integer)')
@@ -42,7 +42,7 @@ describe('an injected Data API fault', () => {
     await clients.execute('DELETE FROM probe')
   })
 
-  it('error: the call fails with the specified error and has no effect', async () => {
+  it('an error fault fails the call with the specified error without running the statement', async () => {
     await injectDataApiFault(
       { kind: 'error', name: 'DatabaseErrorException', status: 400, message: 'ERROR: no; SQLState: 40001' },
       { times: 1 },
@@ -55,14 +55,14 @@ describe('an injected Data API fault', () => {
     expect(await count('probe')).toBe(0)
   })
 
-  it('throttle: the call fails with ThrottlingException and has no effect', async () => {
+  it('a throttle fault fails the call with ThrottlingException without running the statement', async () => {
     await injectDataApiFault({ kind: 'throttle' }, { times: 1 })
 
     await expect(clients.execute(insert)).rejects.toMatchObject({ name: 'ThrottlingException' })
     expect(await count('probe')).toBe(0)
   })
 
-  it('latency: the response is delayed', async () => {
+  it('a latency fault delays the response', async () => {
     await injectDataApiFault({ kind: 'latency', ms: 200 }, { match: 'INSERT INTO probe' })
 
     const startedAtMs = performance.now()
@@ -72,14 +72,14 @@ describe('an injected Data API fault', () => {
     expect(await count('probe')).toBe(1)
   })
 
-  it('drop-reply: the statement runs but its response is lost', async () => {
+  it('a drop-reply fault resets the connection after the statement runs', async () => {
     await injectDataApiFault({ kind: 'drop-reply' }, { match: 'INSERT INTO probe' })
 
     await expect(clients.execute(insert)).rejects.toMatchObject({ code: 'ECONNRESET' })
     expect(await count('probe')).toBe(1)
   })
 
-  it('drop-reply on a commit: the transaction commits but its response is lost', async () => {
+  it('a drop-reply fault on CommitTransaction resets the connection after the commit', async () => {
     const { resourceArn, secretArn, database } = stack.description
     const target = { resourceArn, secretArn }
     const { transactionId } = await clients.rds.send(new BeginTransactionCommand({ ...target, database }))
@@ -92,14 +92,14 @@ describe('an injected Data API fault', () => {
     expect(await count('probe')).toBe(1)
   })
 
-  it('reset: the connection is reset before the statement runs', async () => {
+  it('a reset fault resets the connection before the statement runs', async () => {
     await injectDataApiFault({ kind: 'reset' }, { match: 'INSERT INTO probe' })
 
     await expect(clients.execute(insert)).rejects.toMatchObject({ code: 'ECONNRESET' })
     expect(await count('probe')).toBe(0)
   })
 
-  it('resuming: calls fail with DatabaseResumingException until the configured time has passed', async () => {
+  it('a resuming fault fails calls with DatabaseResumingException for the configured time', async () => {
     await injectDataApiFault({ kind: 'resuming', seconds: 0.5 })
     const startedAtMs = performance.now()
 
@@ -181,7 +181,7 @@ describe('a relay under injected faults', () => {
     expect(await drain('queue')).toBe(0)
   })
 
-  it('delivers as soon as a database fault ends', async () => {
+  it('waits for a resuming cluster and delivers in the same run', async () => {
     await clients.insert('FaultTried', '{"n":1}', 'queue')
     await putFaults({ service: 'rds-data', fault: { kind: 'resuming', seconds: 1 } })
 

@@ -12,11 +12,11 @@ describe.each([
   { args: ['demo'], interrupted: 130 },
   { args: ['local', '--port', '0'], interrupted: 0 },
 ])('the $args.0 command', ({ args, interrupted }) => {
-  it('counts as interrupted if its startup fails after Ctrl-C', async () => {
+  it('exits with its usual Ctrl-C exit code if startup fails after Ctrl-C', async () => {
     expect(await run(args, AbortSignal.abort())).toBe(interrupted)
   })
 
-  it('fails if its startup fails without an interrupt', async () => {
+  it('exits with 1 if startup fails without Ctrl-C', async () => {
     expect(await run(args, new AbortController().signal)).toBe(1)
   })
 })

@@ -46,7 +46,7 @@ async function consume(options: Omit<LocalConsumerOptions, 'handler'>, handlers:
   return consumer
 }
 
-test('a database reads either all or none of its connection settings from the environment', async () => {
+test('createDataApiDatabase reads either all or none of its connection settings from the environment', async () => {
   const statement = { sql: 'SELECT 1 AS one', repeatable: true }
   const [earlyDatabase, partialDatabase] = [
     createDataApiDatabase(),
@@ -166,7 +166,7 @@ test('a consumer with an unknown option starts with a warning', async () => {
   ])
 })
 
-test('a created queue uses its configured DLQ and can be read by a local consumer', async () => {
+test('a local consumer can read an SQS destination that has its own maxReceiveCount and DLQ', async () => {
   await publish({ eventType: 'Bill', payload: 1, destination: 'billing' })
   const receive = async () =>
     (await sqs.receiveMessage({ QueueUrl: stack.description.queues['billing'] })).Messages?.length ?? 0
@@ -217,12 +217,12 @@ test.for([
   ['a string instead of an array of event types', { events: 'A' as never }, 'events is "A", but must be an array'],
   ['a null event type', { events: [null as never] }, 'events is [null], but must include at least one event type'],
   ['a batchSize above 10', { batchSize: 11 }, 'batchSize is 11, but must be an integer from 1 to 10'],
-] as const)('a consumer with %s is rejected', async ([, invalidOptions, message]) => {
+] as const)('startLocalConsumer rejects a consumer with %s', async ([, invalidOptions, message]) => {
   const options = { name: 'a', from: 'bus', events: ['A'], handler: () => Promise.resolve() }
   await expect(startLocalConsumer({ ...options, ...invalidOptions })).rejects.toThrow(message)
 })
 
-test('retentionDays adds three calls per 100 events and never fails a message if pruning fails', async () => {
+test('inbox pruning with retentionDays adds three Data API calls per 100 events and only warns if it fails', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   onTestFinished(() => warn.mockRestore())
 

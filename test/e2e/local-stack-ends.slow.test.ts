@@ -75,7 +75,7 @@ it.each<[string, string, (starter: ChildProcess) => void]>([
   expect(await tempDir.left()).toEqual(['service'])
 })
 
-it('a local stack stops if its parent script exited before the stack started watching it', async () => {
+it('a local stack stops if its parent script exits during startup', async () => {
   const starter = await start(`${localCommand} &`)
   let stderr = ''
   starter.stderr!.setEncoding('utf8').on('data', (text: string) => (stderr += text))

@@ -72,8 +72,8 @@ afterAll(async () => {
   await rm(directory, { recursive: true })
 })
 
-describe('a local function', () => {
-  it('returns the result after all log lines of the invocation, in order', async () => {
+describe('an emulated Lambda function', () => {
+  it("returns each invocation's own result and log lines when it reuses a process", async () => {
     const lines: string[] = []
     const probe = createFunction(lines)
 
@@ -91,7 +91,7 @@ describe('a local function', () => {
     expect((second.result as HandlerResult).pid).toBe(result.pid)
   })
 
-  it('reports the remaining time correctly', async () => {
+  it('counts down from its timeout in getRemainingTimeInMillis()', async () => {
     const probe = createFunction([], 100)
     await probe.invoke()
 

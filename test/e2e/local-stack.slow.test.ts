@@ -36,7 +36,7 @@ describe('a local stack', () => {
     await stack.stop()
   })
 
-  it("accepts plain SQL clients and denies its functions' users direct updates to the queue", async () => {
+  it("does not grant UPDATE on outbox.queue to the Lambda functions' database users", async () => {
     const client = new pg.Client(stack.description.databaseUrl)
     await client.connect()
     const users = await client.query<{ usename: string; writes: boolean }>(
@@ -63,7 +63,7 @@ describe('a local stack', () => {
     await clients.execute("DELETE FROM outbox.queue WHERE destination = 'nowhere'")
   })
 
-  it('invokes each handler on demand and returns its result and logs', async () => {
+  it('runs a handler on POST /_local/invoke and returns its result and logs', async () => {
     const monitor = await invoke('monitor')
     expect(monitor.error).toBeNull()
     expect(monitor.result).toMatchObject(
@@ -168,7 +168,7 @@ describe('a local stack', () => {
     expect(((await response.json()) as { error: string }).error).toContain(error)
   })
 
-  it('sets, returns and clears fault rules', async () => {
+  it('sets, returns and clears fault injection rules at /_local/faults', async () => {
     const rule = {
       service: 'sqs',
       operation: 'SendMessageBatch',
@@ -187,7 +187,7 @@ describe('a local stack', () => {
   })
 })
 
-describe('a local stack with a configuration file', () => {
+describe('a local stack with custom options', () => {
   let directory: string
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), 'outbox-stack-test-'))

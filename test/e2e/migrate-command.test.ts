@@ -25,7 +25,7 @@ test("migrate --config connects using the file's cluster settings and records de
   ])
 })
 
-test("migrate --config moves a renamed destination's backlog and pause to its new name", async () => {
+test('migrate --config keeps a renamed destination paused and moves its backlog to the new name', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const file = path.join(folder, 'outbox.json')

@@ -112,7 +112,7 @@ it('the canary invokes the relay, while cleanup does so only after discarding a 
   expect(await countRings('cleanup')).toBe(1)
 })
 
-it('the helper tries to schedule a run after the relay fails', async () => {
+it('the helper function tries to schedule another run after the relay function fails', async () => {
   stack.faults.set({
     rules: [
       { service: 'rds-data', fault: accessDenied },

@@ -50,12 +50,12 @@ test('status counts a key as blocked while events wait behind a retry', async ()
   expect(rows.map((row) => row[header.indexOf('BLOCKED KEYS')])).toEqual(['1'])
 })
 
-test('pausing a destination that is no longer configured warns that no delivery stops', async () => {
+test('outbox pause warns if the destination was removed or renamed', async () => {
   await query(`UPDATE outbox.destinations SET configured = false WHERE name = 'bus'`)
   expect((await run('pause', 'bus', '--reason', 'maintenance')).err).toContain('"bus" was removed or renamed')
 })
 
-test('release --dry-run accepts filters in any letter case and reports the events that would overtake', async () => {
+test('release --dry-run reports how many events would overtake the failed event, even with uppercase filter values', async () => {
   const [id = ''] = await write('OrderPlaced', 'k')
   await settle('queue', await claim('queue'), failed)
   await write('OrderPaid', 'k', 2)

@@ -45,7 +45,7 @@ const buildCase = (bytes: number, alphabet: Alphabet, count: number, headers?: s
 
 const fits = ({ maxBytes }: PayloadDestination, bytes: number) => bytes <= maxBytes - ENVELOPE_BYTES
 
-describe('a payload of any size', () => {
+describe('payload size limits', () => {
   let outbox: PayloadStack
   beforeAll(async () => {
     outbox = await startPayloadStack()
@@ -89,12 +89,12 @@ describe('a payload of any size', () => {
     }
   }
 
-  describe('sent individually', () => {
+  describe('an event sent on its own', () => {
     it.each(
       SIZES.flatMap((bytes) =>
         bytes === 1 ? [[bytes, 'ascii'] as const] : ALPHABETS.map((alphabet) => [bytes, alphabet] as const),
       ),
-    )('arrives byte for byte, or fails with a reason that names the limit: %i bytes (%s)', async (bytes, alphabet) => {
+    )('arrives unchanged or fails with an error that states the size limit (%i bytes, %s)', async (bytes, alphabet) => {
       const testCase = buildCase(bytes, alphabet, PAYLOAD_DESTINATIONS.length)
       await outbox.write([testCase])
 
@@ -103,7 +103,7 @@ describe('a payload of any size', () => {
     })
   })
 
-  describe('sent in bulk with 8 kB of headers, between small ordered events', () => {
+  describe('events sent in bulk with 8 kB of headers, between small ordered events', () => {
     it.each([
       [`${EVENT_COUNT} events of 1 byte`, [[1, EVENT_COUNT]]],
       [
@@ -123,7 +123,7 @@ describe('a payload of any size', () => {
         ],
       ],
     ] as [string, [number, number][]][])(
-      'each event arrives or fails visibly without blocking the small events: %s',
+      'arrive unchanged or fail as too large without blocking the small events (%s)',
       async (_, sizes) => {
         const headers = buildSizedHeaders(8192)
         const largeCases = sizes.flatMap(([bytes, count]) => {
@@ -149,8 +149,8 @@ describe('a payload of any size', () => {
     )
   })
 
-  describe.each(PAYLOAD_DESTINATIONS)('at the limit of $name', (destination) => {
-    it('is delivered at exactly the limit but fails at one byte more', async () => {
+  describe.each(PAYLOAD_DESTINATIONS)('a message for $name', (destination) => {
+    it('is delivered at exactly the size limit but fails if it is one byte larger', async () => {
       const type = 'AtTheLimit'
       await outbox.write([{ type, payload: '1', count: 1 }], [destination])
       await outbox.relay()

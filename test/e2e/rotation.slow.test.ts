@@ -59,7 +59,7 @@ describe("rotating a database user's secret while the relay runs", () => {
     return (await database.query<{ events: number; attempts: number }>(sql)).rows[0]!
   }
 
-  it('alternates between two users so that every event is delivered on its first attempt', async () => {
+  it('every event is delivered on its first attempt while rotations alternate between two users', async () => {
     backdateSecretVersions()
     const first = await getCredentials('outbox/relay')
     expect(first.username).toBe('local_relay')
@@ -94,7 +94,7 @@ describe("rotating a database user's secret while the relay runs", () => {
     expect(lines.join('\n')).not.toContain((await getCredentials('outbox/relay')).password)
   })
 
-  it('is rejected within ten minutes of the previous rotation', async () => {
+  it('a rotation is rejected within ten minutes of the previous rotation', async () => {
     await rotate('outbox/cleanup')
     const before = await getCredentials('outbox/cleanup')
 
@@ -111,7 +111,7 @@ describe("rotating a database user's secret while the relay runs", () => {
     expect(await getCredentials('outbox/cleanup')).toEqual(before)
   })
 
-  it('passes the standalone test step that Secrets Manager runs for a new schedule', async () => {
+  it('a standalone testSecret step succeeds without changing the credentials', async () => {
     const before = await getCredentials('outbox/canary')
     const pending = { SecretId: 'outbox/canary', SecretString: JSON.stringify(before), VersionStages: ['AWSPENDING'] }
     const { ARN, VersionId } = await secrets.send(new PutSecretValueCommand(pending))
@@ -121,7 +121,7 @@ describe("rotating a database user's secret while the relay runs", () => {
     expect(await getCredentials('outbox/canary')).toEqual(before)
   })
 
-  it('keeps the previous user working after a failure and resumes with the same version', async () => {
+  it('the current credentials keep working after a failed rotation until its retry succeeds', async () => {
     const before = await getCredentials('outbox/monitor')
     stack.faults.set({
       rules: [
@@ -150,7 +150,7 @@ describe("rotating a database user's secret while the relay runs", () => {
     expect((await stack.invoke('monitor')).error).toBeNull()
   })
 
-  it('stops the relay until the next migration without losing events if done manually', async () => {
+  it('a password changed manually in the secret stops delivery until the next migration without losing events', async () => {
     const { username } = await getCredentials('outbox/relay')
     const { events } = await getDeliveryTotals()
     const SecretString = JSON.stringify({ username, password: 'chosen-by-hand' })
@@ -172,7 +172,7 @@ describe("rotating a database user's secret while the relay runs", () => {
     await expect.poll(getDeliveryTotals, pollOptions).toEqual({ events: events + 3, attempts: 1 })
   })
 
-  it('is rejected for a secret that does not belong to one of the functions', async () => {
+  it("a rotation is rejected for a secret that does not belong to one of the outbox's functions", async () => {
     const step = { Step: 'setSecret', SecretId: stack.description.secretArn, ClientRequestToken: 'x'.repeat(32) }
     const { error } = await stack.invoke('migrate', step)
 

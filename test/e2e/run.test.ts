@@ -113,7 +113,7 @@ describe('an embedded relay', () => {
 })
 
 describe('outbox run', () => {
-  it('settles the in-flight request on SIGTERM and releases other events without counting an attempt', async () => {
+  it('finishes the in-flight delivery on SIGTERM and releases unsent events without counting an attempt', async () => {
     const responseGate = gate()
     rig.respond = () => responseGate.opened.then(() => 200)
     await database.query(insertEvents([1, 2], 'key'))
@@ -174,7 +174,7 @@ describe('outbox run', () => {
     })
   })
 
-  it('--once exits with 1 and counts waiting events if none of its destinations have been migrated', async () => {
+  it("--once exits with 1 if outbox migrate has not registered any of the --config file's destinations", async () => {
     const { hook } = rig.config.destinations
     await writeFile(`${rig.file}.renamed`, JSON.stringify({ ...rig.config, destinations: { renamed: hook } }))
     const runRenamed = () => outbox('run', '--once', '--config', `${rig.file}.renamed`)
@@ -188,7 +188,7 @@ describe('outbox run', () => {
     expect((await runRenamed()).err).toContain('(0 failed, 1 waiting)')
   })
 
-  it('--once exits with 1 if an event is not in any queue', async () => {
+  it('--once exits with 1 if an undelivered event is missing from outbox.queue', async () => {
     await database.query(`${insertEvents([1])}; DELETE FROM outbox.queue`)
     expect(await runCommand('--once')).toMatchObject({
       code: 1,
@@ -196,7 +196,7 @@ describe('outbox run', () => {
     })
   })
 
-  it('exits with 4 before the migration', async () => {
+  it('exits with 4 if the schema has not been migrated', async () => {
     const { code, err } = await runCommand('--schema', 'absent', '--port', '0')
     expect(err).toContain('run the migration')
     expect(code).toBe(4)

@@ -32,7 +32,7 @@ test('a killed relay is replaced before the next scheduled invocation', async ()
   await expect.poll(() => hasLogged(/^helper (?=.*relay-restarted).*Runtime.ExitError/), pollOptions).toBe(true)
 })
 
-test('a backlog starts a helper, even after Lambda throttling, that exits when the backlog drains', async () => {
+test('a helper relay runs until a backlog drains, even if Lambda throttles the first attempt to start it', async () => {
   stack.faults.set({
     rules: [
       { service: 'sqs', fault: { kind: 'latency', ms: 300 } },

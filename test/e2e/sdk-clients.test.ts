@@ -75,7 +75,7 @@ describe('outbox local, with the AWS SDK as its client', () => {
     expect((await clients.take('fifo', 1))[0]).toContain('"data":{"n":2}')
   })
 
-  it('reports both relays and the API call counts in its state', async () => {
+  it('reports both relays and the API call counts at /_local/state', async () => {
     const fetchState = async () =>
       (await (await fetch(`${local.description.endpoint}/_local/state`)).json()) as LocalState
     // A message can arrive before the relay records its delivery.
@@ -91,7 +91,7 @@ describe('outbox local, with the AWS SDK as its client', () => {
     })
   })
 
-  it('runs the example consumer, which counts an order once despite a duplicate message', async () => {
+  it('delivers a duplicate message that the count-orders.mjs example counts only once', async () => {
     const { endpoint, region, databaseUrl, queues } = local.description
     const database = new pg.Client(databaseUrl)
     await database.connect()

@@ -26,14 +26,14 @@ describe.each(handlers)('the source map for the %s bundle', (handler) => {
     return 'originalSource' in entry ? { file: entry.originalSource, line: entry.originalLine } : undefined
   }
 
-  it('maps to lines of our own source', () => {
+  it('maps bundled code to its original file and line in src', () => {
     const location = findOrigin('UnexpectedAnswer')
     expect(location?.file).toMatch(/src\/store\/shared\/row\.ts$/)
     const line = readFileSync('src/store/shared/row.ts', 'utf8').split('\n')[location?.line ?? -1]
     expect(line).toContain("errorName: 'UnexpectedAnswer'")
   })
 
-  it('omits third-party packages to stay under half the bundle size', () => {
+  it('is less than half the size of the bundle', () => {
     expect(read('.map').join('').length).toBeLessThan(read('.mjs').join('').length / 2)
   })
 })

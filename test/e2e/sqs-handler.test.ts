@@ -106,7 +106,7 @@ const send = (body: string) =>
 const cloudEvent = (id: string, type: string, overrides: object = {}) =>
   JSON.stringify({ specversion: '1.0', id, type, data: { sku: id }, ...overrides })
 
-it('an event is handled once regardless of its transport or duplicates', async () => {
+it('sqsHandler handles a duplicated event once, whether it arrives through SQS, SNS or EventBridge', async () => {
   const destinationNames = ['queue', 'queue-raw', 'topic', 'topic-raw', 'bus', 'bus-raw']
   const ids = await deliver(...destinationNames.map((destination) => reserved({ sku: destination }, { destination })))
   const handler = sqsHandler(inbox, { Reserved: reserve })
@@ -134,7 +134,7 @@ it('an event is handled once regardless of its transport or duplicates', async (
   expect(rows.map(({ event_id }) => event_id)).toEqual([...ids].sort())
 })
 
-it('a replay with --again is handled again', async () => {
+it('sqsHandler handles an event again once per new replay ID', async () => {
   for (const replayid of [undefined, 'r1', 'r1', 'r2']) {
     await send(cloudEvent('e1', 'Reserved', { replayid }))
   }
@@ -144,7 +144,7 @@ it('a replay with --again is handled again', async () => {
   expect(replayIds).toEqual([undefined, 'r1', 'r2'])
 })
 
-it('an event without a handler goes to the * handler or is deleted, while canaries are always skipped', async () => {
+it('sqsHandler passes unregistered event types except OutboxCanary to the * handler, or skips them if there is none', async () => {
   const sendEvents = () =>
     Promise.all([
       send(cloudEvent('a', 'Reserved')),
@@ -262,7 +262,7 @@ const buildBatch = (...bodies: readonly string[]) => ({
   Records: bodies.map((body, index) => ({ messageId: `m${index}`, body, attributes: {}, messageAttributes: {} })),
 })
 
-describe('choosing a handler', () => {
+describe('handler selection in sqsHandler', () => {
   const reservedV2 = defineEvent('Reserved', { version: 2, schema: z.object({ sku: z.string() }) })
   const addAs =
     (label: string): EventHandler<pg.ClientBase> =>
@@ -290,7 +290,7 @@ describe('choosing a handler', () => {
     expect(await readStock()).toEqual(['any b', 'a'])
   })
 
-  it('lets a handler in an object serve all versions, a second type, or *', async () => {
+  it('calls a handler for every version of the type it is registered under, even if that is another type or *', async () => {
     expect(await collectFailures({ Reserved: reserve, Held: reserve }, ...versions, cloudEvent('a', 'Held'))).toEqual(
       [],
     )
@@ -298,7 +298,7 @@ describe('choosing a handler', () => {
     expect(await readStock()).toEqual(['v1', 'v2', 'v3', 'a', 'b'])
   })
 
-  it('dispatches by version in a list and fails a version that has no handler', async () => {
+  it('selects from a handler array by event version, failing a message whose version has no handler', async () => {
     const list = [reserve, reservedV2.handler(addAs('second')), { '*': addAs('any') }]
     expect(await collectFailures(list, ...versions, cloudEvent('a', 'Other'))).toEqual([
       'ConfigurationError: Reserved version 3 has no handler: add one (versions handled: 1, 2)',
@@ -314,13 +314,13 @@ describe('choosing a handler', () => {
     expect(await readStock()).toEqual(['second a'])
   })
 
-  it('rejects a list with a duplicate version or a handler without a type', () => {
+  it('rejects a handler array with a duplicate version or a handler without an event type', () => {
     expect(() => sqsHandler(inbox, [reserve, reserve])).toThrow('two entries for Reserved version 1')
     // @ts-expect-error a plain function does not know its event type
     expect(() => sqsHandler(inbox, [reserve, addAs('any')])).toThrow('handlers[1] (function) has no event type')
   })
 
-  it('infers the types of handlers in a list', async () => {
+  it('infers the TypeScript parameter types of the handlers in an array', async () => {
     const handler = sqsHandler(inbox, [
       reserved.handler(({ data }, tx) => {
         expectTypeOf(tx).toEqualTypeOf<pg.ClientBase>()
@@ -347,7 +347,7 @@ it('throwOnFullBatchFailure throws only when every message of a batch fails', as
   expect(await handler(buildBatch())).toEqual({ batchItemFailures: [] })
 })
 
-it('the handler matches @types/aws-lambda and infers the transaction type', () => {
+it('sqsHandler matches the SQSHandler type from @types/aws-lambda and infers the transaction type', () => {
   const handler = sqsHandler(inbox, {
     Reserved: reserved.handler((event, tx) => {
       expectTypeOf(event.data).toEqualTypeOf<{ sku: string }>()

@@ -30,7 +30,7 @@ const buildExporterEnv = (url: string) => ({
 const inRequest = <Value>(work: () => Value): Value =>
   context.with(propagation.extract(context.active(), { traceparent: TRACEPARENT }), work)
 
-it("the relay function exports spans for both writers' events before its invocation returns", async () => {
+it('the relay function exports spans for events from the current and deprecated writers before it returns', async () => {
   const collector = await startWebhookEndpoint()
   const config = { destinations: { queue: { type: 'sqs', create: {} } }, relay: longTimeouts } as const
   // The local relay inherits the collector, but not the name of the service that starts it.
@@ -81,7 +81,7 @@ it('outbox run exports spans before exiting and still finishes if the collector 
   expect(out).not.toContain('token')
 })
 
-it("an embedded relay uses the application's SDK but suppresses instrumentation of its own work", async () => {
+it("an embedded relay records only its send span in the application's OpenTelemetry SDK", async () => {
   const { tracer, spans } = registerSdk()
   await writeTraced()
   const injectedHeaders = {}
@@ -99,7 +99,7 @@ it("an embedded relay uses the application's SDK but suppresses instrumentation 
   expect(injectedHeaders).toEqual({})
 })
 
-it('the CommonJS exporter loads without any other packages', async () => {
+it('the CommonJS build of the OTLP exporter loads with only Node.js built-in modules', async () => {
   const code = await transpile('src/telemetry/tracing/otlp-sdk.ts', { format: 'cjs' })
   const module = { exports: {} }
   const require = (name: string): unknown => createRequire('/')(name.startsWith('node:') ? name : `node:${name}`)

@@ -45,7 +45,7 @@ describe('a second installation on an outbox', () => {
   const formatOwnershipError = (owner: string, other: string) =>
     `the outbox in schema "outbox" is served by installation "${owner}", so "${other}" must not deliver from it`
 
-  it('is rejected by every handler with an error that names both installations', async () => {
+  it('fails in its migrate, relay, cleanup and monitor functions with an error that names both installations', async () => {
     expect(await invokeAndGetError(start('shop', 'migrate'))).toContain(formatOwnershipError('local', 'shop'))
     await write('Before')
     for (const handler of ['relay', 'cleanup', 'monitor'] as const) {
@@ -54,7 +54,7 @@ describe('a second installation on an outbox', () => {
     expect(await readDestinations('Before')).toEqual([])
   })
 
-  it('takes over on request, which stops the previous relay after its current run', async () => {
+  it("becomes the owner with takeOverFrom, which stops the previous owner's relay after its current run", async () => {
     expect(await invokeAndGetError(start('local', 'migrate'))).toBeUndefined()
     const oldRelay = repeat(start('local', 'relay'))
     await write('Shared')
@@ -93,7 +93,7 @@ describe('a second installation on an outbox', () => {
     }
   })
 
-  it('hands the outbox back using the CLI', async () => {
+  it('loses ownership when the first installation runs outbox migrate --take-over-from', async () => {
     const { endpoint } = stack.description
     const migrate = (...args: readonly string[]) =>
       runOutbox(['migrate', '--json', ...args], {

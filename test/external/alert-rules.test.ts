@@ -61,20 +61,23 @@ it.each<[situation: string, series: Record<string, string>, time: string, alerts
   ['a lost replication slot', { outbox_replication_slot_down: '1x5' }, '5m', ['ReplicationSlotDown']],
   ['a lagging replication slot', { outbox_replication_slot_lag_bytes: '2000000000x5' }, '5m', ['ReplicationSlotLag']],
   ['a missing destination', { outbox_destinations_missing: '1 0' }, '1m', ['DestinationsMissing']],
-])('%s fires only the expected alerts, once each, with two processes', (_, series, time, alerts) => {
-  const input = Object.entries({ ...healthySeries, ...series }).flatMap(([name, values]) =>
-    ['a', 'b'].map((instance) => ({
-      series: `${name}{installation="shop",instance="${instance}"${name === 'outbox_errors_total' ? ',handler="relay"' : ''}}`,
-      values,
-    })),
-  )
-  const expected = alerts.map((name) => ({ labels: `{alertname="Outbox${name}"}`, value: 1 }))
-  const check = { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: time, exp_samples: expected }
+])(
+  '%s fires exactly the expected alerts, without duplicates from a second relay process',
+  (_, series, time, alerts) => {
+    const input = Object.entries({ ...healthySeries, ...series }).flatMap(([name, values]) =>
+      ['a', 'b'].map((instance) => ({
+        series: `${name}{installation="shop",instance="${instance}"${name === 'outbox_errors_total' ? ',handler="relay"' : ''}}`,
+        values,
+      })),
+    )
+    const expected = alerts.map((name) => ({ labels: `{alertname="Outbox${name}"}`, value: 1 }))
+    const check = { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: time, exp_samples: expected }
 
-  expectRules(input, check)
-})
+    expectRules(input, check)
+  },
+)
 
-it('a backlog fires an alert even if the process does not serve its destination', async () => {
+it("OutboxBacklogAge fires even for a destination that is missing from the relay process's configuration", async () => {
   const telemetry = new ProcessTelemetry({ installation: 'shop', destinations: {} })
   const backlog = {
     destination: 'unserved',

@@ -207,7 +207,7 @@ describe.each([
     expect(debeziumReceipts.length).toBeGreaterThan(EVENTS_PER_PHASE)
   })
 
-  it.skipIf(isMysql)('advances the slot while only other tables change', async () => {
+  it.skipIf(isMysql)('advances the replication slot even if only non-outbox tables change', async () => {
     await deploy('debezium')
 
     await admin.query('CREATE TABLE unrelated AS SELECT generate_series(1, 1000)')
@@ -216,7 +216,7 @@ describe.each([
     expect(await outbox('metrics', '--once')).toMatch(/^outbox_replication_slot_down\S+ 0$/m)
   })
 
-  it('reports a lost slot or binary log and recovers the events with a replay', async () => {
+  it('publishes missed events after outbox replay if the replication slot or binary log was lost', async () => {
     await deploy('debezium')
     await connect.stopConnector(connector)
     const from = new Date().toISOString()

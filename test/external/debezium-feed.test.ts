@@ -29,7 +29,7 @@ it.each([
     "sql_safe_updates = 1, sql_mode = 'ANSI', time_zone = '+05:00', collation_connection = 'latin1_swedish_ci'",
     1,
   ],
-])('%s', async (_, settings, events) => {
+])('a MySQL writer %s', async (_, settings, events) => {
   await mysql.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
   await mysql.takeFeed()
   const session = await mysql.openSession()

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { startLocalStack } from '../../src/local/stack.js'
 import { queueRig } from '../support/database/queue-rig.js'
 
-it('the bundled handlers hand events to Debezium and monitor the slot through the Data API', async () => {
+it('the Lambda functions pass events to Debezium and report ReplicationSlotDown through the Data API', async () => {
   const config = { destinations: { cdc: { type: 'debezium', topic: 'orders' } } } as const
   const stack = await startLocalStack({ port: 0, relays: 0, config })
   onTestFinished(() => stack.stop())

@@ -245,7 +245,7 @@ describe.each([
     },
   )
 
-  it("a Debezium destination fails on an outdated connector but matches Kafka's records once updated", async () => {
+  it('an outdated connector fails until it is regenerated, then publishes the same records as a Kafka destination', async () => {
     const tenant = { header: 'Tenant-Id' }
     const variants = {
       plain: {},

@@ -124,7 +124,7 @@ test('a connection that requires TLS never falls back to plain text', async () =
   )
 })
 
-describe.each([postgres, mysql])('$engine', (server) => {
+describe.each([postgres, mysql])('a direct connection to $engine', (server) => {
   const tlsVersion =
     server === mysql ? `SHOW STATUS LIKE 'Ssl_version'` : 'SELECT * FROM pg_stat_ssl WHERE pid = pg_backend_pid()'
   const connect = async (query: string) => inspect(await run(openForTest(buildUrl(server, query)), tlsVersion))
@@ -219,7 +219,7 @@ describe.each([postgres, mysql])('$engine', (server) => {
     expect(await pendingWrite).toMatchObject({ repeated: false })
   })
 
-  test('releases the locks of a client that freezes while it receives rows', async () => {
+  test('has its locks released by the server if it freezes while receiving rows', async () => {
     const otherDatabase = openForTest(buildUrl(server))
     const { database, proxy } = await openThroughProxy(buildUrl(server))
     await run(otherDatabase, 'CREATE TABLE frozen (id integer PRIMARY KEY)')

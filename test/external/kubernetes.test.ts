@@ -26,23 +26,26 @@ it('every manifest is valid against the Kubernetes schema', () => {
   expect(output.match(/ passed for resource /g), output).toHaveLength(5)
 })
 
-it('the validation rejects a misspelled field', () => {
+it('kubernetes-validate rejects a manifest with a misspelled field', () => {
   const file = path.join(tempDir.directory, 'relay.yaml')
   writeFileSync(file, readFileSync('deploy/kubernetes/relay.yaml', 'utf8').replace('readinessProbe', 'readynessProbe'))
 
   expect(validate(file)).toEqual({ status: 1, output: expect.stringContaining('readynessProbe') as unknown })
 })
 
-it.each(['Job', 'Deployment'] as const)("the %s's pod is restricted and runs as the image's numeric user", (kind) => {
-  const pod = getPodSpec(kind)
-  expect(pod).toMatchObject({
-    securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
-    containers: [{ securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } } }],
-  })
-  expect(dockerfileSteps('USER')).toEqual([`${pod.securityContext.runAsUser}:${pod.securityContext.runAsGroup}`])
-})
+it.each(['Job', 'Deployment'] as const)(
+  "the %s's pod runs as the Dockerfile's non-root user with a restricted security context",
+  (kind) => {
+    const pod = getPodSpec(kind)
+    expect(pod).toMatchObject({
+      securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
+      containers: [{ securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } } }],
+    })
+    expect(dockerfileSteps('USER')).toEqual([`${pod.securityContext.runAsUser}:${pod.securityContext.runAsGroup}`])
+  },
+)
 
-it("the pod's grace period exceeds the relay's, which exceeds the maximum request timeout", () => {
+it('terminationGracePeriodSeconds exceeds --grace-seconds, which exceeds the maximum request timeout', () => {
   const { containers, terminationGracePeriodSeconds } = getPodSpec('Deployment')
   const { args, ports } = containers[0]
   const getFlagValue = (flag: string): number => Number(args[args.indexOf(flag) + 1])

@@ -45,7 +45,7 @@ function save(name: string, text: string): string {
   return path.join(folder, name)
 }
 
-it('every rule links to the runbook section with the same name', () => {
+it('every Prometheus alert rule links to the runbook section with the same name', () => {
   const headings = readFileSync('docs/reference/runbook.md', 'utf8').match(/(?<=^## ).+/gm)!
   for (const { alert, annotations } of rules) {
     const heading = headings.find(

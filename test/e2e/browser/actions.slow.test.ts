@@ -77,7 +77,7 @@ test('a retry started from the keyboard shows whether the event failed again or 
   await expect.poll(() => incident.query("SELECT 1 FROM outbox.queue WHERE destination = 'mail'")).toEqual([])
 })
 
-test('an action on more than 1,000 events is rate-limited and can be stopped', async () => {
+test('a rate-limited discard of 1,200 events leaves the remaining events unchanged when the user clicks Stop', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, payload, available_at)
     SELECT 'OrderReminder', '{}', now() + interval '1 day' FROM generate_series(1, 1200)`)
   const page = await browser.newPage()
@@ -136,7 +136,7 @@ test("times are shown in UTC regardless of the browser's time zone", async () =>
   expect(await time.innerText()).toContain(`${(await time.getAttribute('datetime'))!.slice(11, 19)} UTC`)
 })
 
-test('the drawer traps focus and restores it on Escape', async () => {
+test('the action dialog traps focus until Escape returns it to the button that opened the dialog', async () => {
   await open('#/events?status=delivered')
   const replay = page.getByRole('button', { name: 'Replay' })
   await replay.focus()
@@ -171,7 +171,7 @@ test('a replay warns about subscribers for a bus but not for a queue', async () 
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 })
 
-test('a replay with reprocessing warns that older inboxes skip raw messages', async () => {
+test('selecting "process all events again" for a replay warns that inboxes older than 0.9.0 skip the messages', async () => {
   await open('#/events?status=delivered&destination=bus')
   await page.getByRole('button', { name: 'Replay…' }).click()
   await page.getByLabel('Reason', { exact: true }).waitFor()
@@ -185,7 +185,7 @@ test('a replay with reprocessing warns that older inboxes skip raw messages', as
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 })
 
-test('a drawer stays open if it is opened immediately after navigation', async () => {
+test('the action dialog stays open if it is opened immediately after navigation', async () => {
   await open('#/acts')
   await page.getByRole('heading', { name: 'Audit log' }).waitFor()
 
@@ -203,7 +203,7 @@ test('a drawer stays open if it is opened immediately after navigation', async (
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 })
 
-test('an action is available even if the overview fails to load', async () => {
+test('the Replay dialog shows its confirm button even if the /api/now request fails', async () => {
   const tab = await browser.newPage()
   onTestFinished(() => tab.close())
   await tab.route('**/api/now', (route) => route.abort())
@@ -285,7 +285,7 @@ test('a large, deeply nested payload is truncated', async () => {
   expect(payloadText.length).toBeLessThan(263_000)
 })
 
-test('a refresh is not dropped while another request is in flight', async () => {
+test('the audit log page reloads if a refresh is triggered while its first request is in flight', async () => {
   const tab = await browser.newPage()
   onTestFinished(() => tab.close())
 
@@ -346,7 +346,7 @@ test('an erasure requires confirming the previewed count and keeps the value out
   await page.getByRole('row').filter({ hasText: 'request 88' }).getByText('by containing, 2 never delivered').waitFor()
 })
 
-test('the command shown during a replay finishes the stopped replay without duplicates', async () => {
+test('the CLI command in the Replay dialog finishes a stopped replay without duplicates', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, destination, payload)
     SELECT 'BonusEarned', 'bus', '{}' FROM generate_series(1, 1001)`)
   const waitForDrain = () =>

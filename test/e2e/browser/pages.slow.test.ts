@@ -48,7 +48,7 @@ describe("the console's pages", () => {
     await expectVisible(page, 'All 184 events:')
   })
 
-  test('the event list groups undelivered events by default and stores its filter in the URL', async () => {
+  test('clicking an event group stores its filter in the URL and in the copied outbox console command', async () => {
     const page = await open('#/events', { permissions: ['clipboard-read', 'clipboard-write'] })
     const group = page.getByRole('row').filter({ hasText: 'VoucherIssued' }).filter({ hasText: 'no route' }).first()
     await group.getByRole('link', { name: '3', exact: true }).click()
@@ -127,7 +127,7 @@ describe("the console's pages", () => {
     await expectVisible(page, '12 later events will overtake it.')
   })
 
-  test('the event page lists the consumers that handled the event and notes which are not shown', async () => {
+  test('the event page lists the consumers that handled the event, noting that those without an inbox are not shown', async () => {
     const id = await getRejectedEventId()
     await incident.query(`INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('<b>stock</b>', '${id}')`)
 
@@ -137,7 +137,7 @@ describe("the console's pages", () => {
     )
   })
 
-  test('a healthy overview says that it does not cover consumers', async () => {
+  test('a healthy overview says that consumer queues and dead-letter queues are not checked', async () => {
     const page = await open('#/events')
     await page.route('**/api/now', async (route) => {
       const { answer, requests } = (await (await route.fetch()).json()) as { answer: object; requests: number }
@@ -207,7 +207,7 @@ describe("the console's pages", () => {
     expect(await field.inputValue()).toBe(new URLSearchParams(page.url().split('?')[1]).get('type') ?? '')
   })
 
-  test('HTML in a value is shown as text', async () => {
+  test('HTML in an ordering key is shown as text', async () => {
     const page = await open('#/events?type=VoucherIssued')
     await expectVisible(page, hostileKey)
     expect(await page.locator('img').count()).toBe(0)
@@ -315,30 +315,33 @@ describe("the console's refresh", () => {
 })
 
 describe("the console's accessibility", () => {
-  test.each(['light', 'dark'] as const)('axe finds no errors on any page in %s mode', async (colorScheme) => {
-    const page = await open('#/', { colorScheme })
-    const errors: Record<string, readonly string[]> = {}
-    const pages = {
-      '#/': 'Destinations',
-      '#/events?type=MailRequested': 'Event groups',
-      [`#/event/${await getRejectedEventId()}`]: 'History',
-      '#/key?destination=mail&key=customer-7': 'blocks the key',
-      '#/acts': 'Audit log',
-    }
+  test.each(['light', 'dark'] as const)(
+    'axe finds no errors on the overview, event, key and audit log pages in %s mode',
+    async (colorScheme) => {
+      const page = await open('#/', { colorScheme })
+      const errors: Record<string, readonly string[]> = {}
+      const pages = {
+        '#/': 'Destinations',
+        '#/events?type=MailRequested': 'Event groups',
+        [`#/event/${await getRejectedEventId()}`]: 'History',
+        '#/key?destination=mail&key=customer-7': 'blocks the key',
+        '#/acts': 'Audit log',
+      }
 
-    for (const [hash, text] of Object.entries(pages)) {
-      await page.goto(consoleUrl + hash)
-      await page.locator('main').getByText(text).first().waitFor()
-      errors[hash] = await accessibilityErrors(page)
-    }
+      for (const [hash, text] of Object.entries(pages)) {
+        await page.goto(consoleUrl + hash)
+        await page.locator('main').getByText(text).first().waitFor()
+        errors[hash] = await accessibilityErrors(page)
+      }
 
-    await page.goto(`${consoleUrl}#/events?status=failed`)
-    await page.getByRole('button', { name: 'Discard' }).click()
-    await page.getByLabel('Reason', { exact: true }).waitFor()
-    errors['the drawer'] = await accessibilityErrors(page)
+      await page.goto(`${consoleUrl}#/events?status=failed`)
+      await page.getByRole('button', { name: 'Discard' }).click()
+      await page.getByLabel('Reason', { exact: true }).waitFor()
+      errors['the drawer'] = await accessibilityErrors(page)
 
-    expect(errors).toEqual(Object.fromEntries([...Object.keys(pages), 'the drawer'].map((name) => [name, []])))
-  })
+      expect(errors).toEqual(Object.fromEntries([...Object.keys(pages), 'the drawer'].map((name) => [name, []])))
+    },
+  )
 
   test('pages fit a phone without horizontal scrolling', async () => {
     const page = await open('#/', { viewport: { width: 360, height: 740 } })
@@ -360,7 +363,7 @@ describe("the console's accessibility", () => {
     await page.getByLabel('Error code').waitFor()
   })
 
-  test('a read-only user gets each action as a command to copy', async () => {
+  test('a read-only console shows the outbox retry command instead of a confirm button', async () => {
     const { database: databaseName, schema } = incident.stack.description
     await withDataApi(incident.stack.description, async (database) => {
       const server = await startConsole({ database, databaseName, schema, actor: 'ann', mayWrite: false }, 0)

@@ -40,7 +40,7 @@ async function readPreview(): Promise<string> {
   return page.getByRole('dialog').innerText()
 }
 
-test('a card states its risk before its buttons', async () => {
+test('the problem card for a failed event shows its risk warning before the action buttons', async () => {
   const card = await findCard('InvalidMessageContents')
 
   expect(await card.innerText()).toMatch(/Risk: a replacement arrives after[^]*Discard…/)

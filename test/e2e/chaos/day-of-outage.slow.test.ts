@@ -15,7 +15,7 @@ await rig.api.db.query(`
   CREATE TRIGGER note_update AFTER UPDATE ON outbox.queue FOR EACH ROW EXECUTE FUNCTION note_update()`)
 
 it(
-  `a day-long outage with ${events} events uses no attempts, keeps order and spares other destinations`,
+  `a simulated long outage delays ${events} events without counting attempts, reordering or blocking other destinations`,
   { timeout: 1_200_000 },
   async () => {
     const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]

@@ -89,7 +89,7 @@ describe('a relay process that is frozen', () => {
       'early',
     ],
   ] as const)(
-    'changes nothing and counts a lost lease when it is thawed after the lease expired: %s',
+    'changes no rows and logs lease-lost if it resumes after its lease expired (%s)',
     async (scenario, rules, duplicates) => {
       const { endpoint, queues } = stack.description
       const [relay] = (await stack.state()).relays

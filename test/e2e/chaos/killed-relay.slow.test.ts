@@ -39,41 +39,44 @@ describe('a relay process that is killed', () => {
     ['during requests that never reach the queue', [latencyFault, buildQueueFault({ kind: 'reset' })]],
     ['after sending events but before settling them', [buildDatabaseFault('.settle(', { kind: 'reset' })]],
     ['after a claim whose response is lost', [buildDatabaseFault('.claim(', { kind: 'drop-reply' })]],
-  ])('%s loses no events, preserves key order and duplicates no settled events', async (scenario, rules) => {
-    const { endpoint, queues } = stack.description
-    injectFaults(rules)
-    await write(scenario)
-    // Also wait for a lease because the fault might hit an empty claim.
-    await expect
-      .poll(async () => [(await countLeases()) > 0, countFaultHits() > 0], { timeout: 30_000 })
-      .toEqual([true, true])
+  ])(
+    '%s loses no events, preserves key order and causes no duplicates of recorded deliveries',
+    async (scenario, rules) => {
+      const { endpoint, queues } = stack.description
+      injectFaults(rules)
+      await write(scenario)
+      // Also wait for a lease because the fault might hit an empty claim.
+      await expect
+        .poll(async () => [(await countLeases()) > 0, countFaultHits() > 0], { timeout: 30_000 })
+        .toEqual([true, true])
 
-    const [relay] = (await stack.state()).relays
-    expect(stack.signalRelay(relay!.pid, 'SIGKILL')).toBe('sent')
-    // Filter by PID because the schedule may have started another relay.
-    await expect.poll(async () => (await stack.state()).relays.filter(({ pid }) => pid === relay!.pid)).toEqual([])
+      const [relay] = (await stack.state()).relays
+      expect(stack.signalRelay(relay!.pid, 'SIGKILL')).toBe('sent')
+      // Filter by PID because the schedule may have started another relay.
+      await expect.poll(async () => (await stack.state()).relays.filter(({ pid }) => pid === relay!.pid)).toEqual([])
 
-    const settledIds = await readSettledIds(scenario)
-    expect(settledIds.length).toBeLessThan(events)
-    stack.faults.clear()
+      const settledIds = await readSettledIds(scenario)
+      expect(settledIds.length).toBeLessThan(events)
+      stack.faults.clear()
 
-    // Expire the leases. An in-flight claim from the killed relay can still create another lease.
-    await database.query(`UPDATE outbox.leases SET until = '-infinity'`)
-    void stack.invokeRelay('relay-1')
-    await expect.poll(async () => (await readSettledIds(scenario)).length, { timeout: 90_000 }).toBe(events)
-    expect((await database.query('SELECT * FROM outbox.queue')).rows).toEqual([])
+      // Expire the leases. An in-flight claim from the killed relay can still create another lease.
+      await database.query(`UPDATE outbox.leases SET until = '-infinity'`)
+      void stack.invokeRelay('relay-1')
+      await expect.poll(async () => (await readSettledIds(scenario)).length, { timeout: 90_000 }).toBe(events)
+      expect((await database.query('SELECT * FROM outbox.queue')).rows).toEqual([])
 
-    const messageCount = await clients.waiting('queue')
-    const deliveries = await readQueue(endpoint, queues['queue']!, ({ length }) => length >= messageCount)
-    expect(new Set(deliveries.map(({ eventId }) => eventId)).size).toBe(events)
-    expect(outOfOrder(deliveries)).toEqual([])
+      const messageCount = await clients.waiting('queue')
+      const deliveries = await readQueue(endpoint, queues['queue']!, ({ length }) => length >= messageCount)
+      expect(new Set(deliveries.map(({ eventId }) => eventId)).size).toBe(events)
+      expect(outOfOrder(deliveries)).toEqual([])
 
-    const deliveryCounts = new Map<string, number>()
-    for (const { eventId } of deliveries) {
-      deliveryCounts.set(eventId, (deliveryCounts.get(eventId) ?? 0) + 1)
-    }
-    expect(settledIds.filter((id) => deliveryCounts.get(id) !== 1)).toEqual([])
-  })
+      const deliveryCounts = new Map<string, number>()
+      for (const { eventId } of deliveries) {
+        deliveryCounts.set(eventId, (deliveryCounts.get(eventId) ?? 0) + 1)
+      }
+      expect(settledIds.filter((id) => deliveryCounts.get(id) !== 1)).toEqual([])
+    },
+  )
 
   async function countLeases(): Promise<number> {
     return (await database.query(`SELECT FROM outbox.leases WHERE events <> '{}'`)).rowCount ?? 0

@@ -42,7 +42,7 @@ describe('the local AWS endpoint', () => {
     expect(await response.text()).toContain('GET /bucket/key is not supported')
   })
 
-  it('rejects every request from a web page', async () => {
+  it('rejects a request that has an Origin header with 403', async () => {
     const headers = { origin: 'http://example.com', 'content-type': 'text/plain' }
     const response = await fetch(`${services.endpoint.url}/Execute`, { method: 'POST', headers, body: '{}' })
 
@@ -133,7 +133,7 @@ describe('the SQS emulator', () => {
     expect(await receiveMessageBodies(services.sqsClient, url)).toEqual([`${description} 1`, `${description} 2`])
   })
 
-  it('omits an empty list from the response, as AWS does', async () => {
+  it('omits an empty Failed or Successful list from a batch response, as AWS does', async () => {
     const url = await services.queue('lists')
     expect((await send(url, { Id: '0', MessageBody: 'x' })).Failed).toBeUndefined()
     expect((await send(url, { Id: '0', MessageBody: '' })).Successful).toBeUndefined()

@@ -32,7 +32,7 @@ const put = (...entries: PutEventsRequestEntry[]) =>
   services.eventsClient.send(new PutEventsCommand({ Entries: entries }))
 
 describe('PutEvents', () => {
-  it('delivers to the queue of each destination that shares a bus', async () => {
+  it('delivers an event to both queues if its bus has two targets', async () => {
     const queues = [await services.bus('shared'), await services.queue('second-target')]
     services.eventBridge.createBus('shared', 'arn:aws:sqs:us-east-1:000000000000:second-target')
 
@@ -170,7 +170,7 @@ describe('the EventBridge emulator', () => {
     expect(await receiveMessageBodies(services.sqsClient, url)).toEqual([])
   })
 
-  it('explains an invalid bus, pattern or target', async () => {
+  it('rejects a duplicate or unknown bus, an invalid pattern or an unsupported target', async () => {
     const client = services.eventsClient
     await expect(client.send(new CreateEventBusCommand({ Name: 'orders' }))).rejects.toMatchObject({
       name: 'ResourceAlreadyExistsException',

@@ -112,14 +112,14 @@ afterAll(() => services.stop())
 const ok = { accepted: true } as const
 type RuleSetting = FaultSetting['rules'][number]
 
-describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destination', (name) => {
+describe.each(['queue', 'topic', 'bus'])('fault injection at the %s destination', (name) => {
   const getDestination = () => destinations[name]!
   const setFault = (fault: RuleSetting['fault'], overrides: Partial<RuleSetting> = {}) => {
     const { service, operation } = getDestination()
     services.faults.set({ rules: [{ service, operation, destination: name, fault, ...overrides }] })
   }
 
-  it('error: the request fails with the specified error and has no effect', async () => {
+  it('an error fault fails the request with the specified error and delivers nothing', async () => {
     setFault({ kind: 'error', name: 'AccessDeniedException', status: 403 })
 
     await expect(getDestination().send('a', 'b', 'c')).rejects.toMatchObject({
@@ -129,7 +129,7 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(await getDestination().delivered()).toEqual([])
   })
 
-  it("throttle: the request fails with the service's throttling error", async () => {
+  it("a throttle fault fails the request with the service's throttling error", async () => {
     setFault({ kind: 'throttle' }, { times: 1 })
 
     await expect(getDestination().send('a')).rejects.toMatchObject({ name: getDestination().throttled })
@@ -137,7 +137,7 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(await getDestination().delivered()).toEqual(['b'])
   })
 
-  it('latency: the response is delayed', async () => {
+  it('a latency fault delays the response', async () => {
     setFault({ kind: 'latency', ms: 150 })
 
     const startedAtMs = performance.now()
@@ -146,7 +146,7 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(await getDestination().delivered()).toEqual(['a'])
   })
 
-  it('drop-reply: the connection is reset after the request takes effect', async () => {
+  it('a drop-reply fault resets the connection after the request takes effect', async () => {
     setFault({ kind: 'drop-reply' })
     await expect(getDestination().send('a', 'b')).rejects.toMatchObject({ code: 'ECONNRESET' })
 
@@ -154,7 +154,7 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(await getDestination().delivered()).toEqual(['a', 'b'])
   })
 
-  it('reset: the connection is reset before the request takes effect', async () => {
+  it('a reset fault resets the connection before the request takes effect', async () => {
     setFault({ kind: 'reset' })
     await expect(getDestination().send('a', 'b')).rejects.toMatchObject({ code: 'ECONNRESET' })
 
@@ -162,7 +162,7 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(await getDestination().delivered()).toEqual([])
   })
 
-  it('entry-error: only the matching entry is rejected and not delivered', async () => {
+  it('an entry-error fault rejects only the matching entry', async () => {
     setFault({ kind: 'entry-error', code: 'InternalError', senderFault: false }, { match: 'poison' })
     const senderFault = getDestination().service === 'events' ? undefined : false
 
@@ -171,21 +171,21 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(services.faults.get().rules[0]!.hits).toBe(1)
   })
 
-  it('entry-missing: the response omits the entry, which has no effect', async () => {
+  it('an entry-missing fault drops the matching entry and omits it from the response', async () => {
     setFault({ kind: 'entry-missing' }, { match: 'poison' })
 
     expect(await getDestination().send('poison', 'b', 'c')).toEqual(['missing', ok, ok])
     expect(await getDestination().delivered()).toEqual(['b', 'c'])
   })
 
-  it('swallow: the response reports success for an entry that is not delivered', async () => {
+  it('a swallow fault reports success for an entry that is not delivered', async () => {
     setFault({ kind: 'swallow' }, { match: 'poison' })
 
     expect(await getDestination().send('a', 'b', 'poison')).toEqual([ok, ok, ok])
     expect(await getDestination().delivered()).toEqual(['a', 'b'])
   })
 
-  it('entry faults can affect every entry of a request', async () => {
+  it('a swallow, entry-missing or entry-error fault without a match filter affects every entry', async () => {
     setFault({ kind: 'swallow' })
     expect(await getDestination().send('a', 'b')).toEqual([ok, ok])
 
@@ -199,7 +199,7 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
     expect(await getDestination().delivered()).toEqual([])
   })
 
-  it('other destinations are not affected', async () => {
+  it('a fault configured for another destination has no effect', async () => {
     setFault({ kind: 'error', name: 'AccessDenied' }, { destination: 'another' })
 
     expect(await getDestination().send('a')).toEqual([ok])
@@ -207,8 +207,8 @@ describe.each(['queue', 'topic', 'bus'])('an injected fault at the %s destinatio
   })
 })
 
-describe('injected faults', () => {
-  it('keep the other results of PutEvents at their indexes', async () => {
+describe('fault injection', () => {
+  it('an entry-missing fault keeps the other PutEvents results at their original indexes', async () => {
     services.faults.set({ rules: [{ service: 'events', match: 'poison', fault: { kind: 'entry-missing' } }] })
     const entry = { EventBusName: 'bus', Source: 's', DetailType: 't' }
     const Entries = ['{"text":"poison"}', 'malformed', '{"text":"poison"}', '{"text":"good"}'].map((Detail) => ({
@@ -228,7 +228,7 @@ describe('injected faults', () => {
     expect(await destinations['bus']!.delivered()).toEqual(['good'])
   })
 
-  it('do not affect delivery from a bus rule to a queue', async () => {
+  it('an SQS fault does not affect delivery from a bus rule to a queue', async () => {
     services.faults.set({ rules: [{ service: 'sqs', fault: { kind: 'error', name: 'AccessDenied' } }] })
     expect(await destinations['bus']!.send('a')).toEqual([ok])
 
@@ -236,7 +236,7 @@ describe('injected faults', () => {
     expect(await destinations['bus']!.delivered()).toEqual(['a'])
   })
 
-  it('apply to a single SendMessage as they do to a batch entry', async () => {
+  it('entry-error and swallow faults also apply to SendMessage', async () => {
     const queueUrl = await services.queue('queue')
     const MessageAttributes = {
       b: { DataType: 'Binary', BinaryValue: Buffer.from([1, 2]) },

@@ -102,7 +102,7 @@ describe('the Secrets Manager emulator', () => {
     })
   })
 
-  it('moves a label only from the version that the caller names', async () => {
+  it('requires RemoveFromVersionId to move AWSCURRENT to another version', async () => {
     secrets.create('moved', 'first')
     const { VersionId: first } = await get('moved')
     await put('moved', 'next', { ClientRequestToken: token(5), VersionStages: ['AWSPENDING'] })

@@ -37,7 +37,7 @@ describe('the STS emulator', () => {
     expect(await response.text()).toContain('<Code>MissingAuthenticationToken</Code>')
   })
 
-  it('applies fault rules', async () => {
+  it('returns a Throttling error if a throttle fault is injected', async () => {
     services.faults.set({ rules: [{ service: 'sts', times: 1, fault: { kind: 'throttle' } }] })
     await expect(client.send(new GetCallerIdentityCommand({}))).rejects.toMatchObject({ name: 'Throttling' })
     services.faults.clear()

@@ -161,8 +161,8 @@ describe.each(['SQS', 'SNS'] as const)(`the publisher for %s FIFO, served by ${p
   })
 })
 
-describe('a queue or topic with a non-default size limit', () => {
-  it('reports the limit in an attribute, which its publisher respects', async () => {
+describe('the publisher for a queue or topic with a custom MaximumMessageSize', () => {
+  it("rejects a message that exceeds the attribute's value before sending it", async () => {
     const services = await startDestinationServices(provider)
     const [settings, overrides] = clientOptions(services)
     const signal = AbortSignal.timeout(5000)

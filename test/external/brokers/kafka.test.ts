@@ -72,7 +72,7 @@ describe('a Kafka destination', () => {
     expect((await readStoredIds('compacted')).sort()).toEqual(['a', 'b', 'c', 'd'])
   })
 
-  it("delivers the largest record it can prepare when maxBytes equals the topic's limit", async () => {
+  it("delivers the largest record that maxBytes allows if maxBytes equals the topic's max.message.bytes", async () => {
     await kafka.createTopic('exact', { partitions: 1, config: { 'max.message.bytes': '20000' } })
     const publisher = kafkaPublisher({ bootstrapServers, topic: 'exact', maxBytes: 20_000 })
     const event = {
@@ -150,7 +150,7 @@ describe('a Kafka destination', () => {
   })
 })
 
-it('exceeding a quota causes a backoff without writing the queued requests', async () => {
+it('the publisher returns RetryAfter instead of sending more records after it exceeds a Kafka quota', async () => {
   onTestFinished(() => kafka.setQuota(undefined))
   await kafka.setQuota(100)
   // The broker applies metadata changes in order, so the quota holds once the topic exists.

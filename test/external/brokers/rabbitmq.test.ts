@@ -49,8 +49,8 @@ publisherContract('RabbitMQ', async (name) => {
   }
 })
 
-describe('a RabbitMQ message', () => {
-  it('arrives over TLS at a quorum queue as a persistent CloudEvent routed by event type', async () => {
+describe('the RabbitMQ publisher', () => {
+  it('sends a persistent CloudEvent over TLS to a quorum queue, using the event type as the routing key', async () => {
     await broker.declare('shape', { arguments: { 'x-queue-type': 'quorum' } })
     const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
     const event = outboundEvent({ orderingKey: 'größe', headers: JSON.stringify({ CC: 'other', traceparent }) })
@@ -75,7 +75,7 @@ describe('a RabbitMQ message', () => {
     expect((parsedEvent as CloudEvent).validate()).toBe(true)
   })
 
-  it('requires a configured routing key if its event type is too long', async () => {
+  it('requires the routingKey option if the event type is too long to be a routing key', async () => {
     await broker.declare('direct')
     const event = outboundEvent({ eventType: 'é'.repeat(128) })
     expect(open('direct').prepare(event)).toMatchObject({ code: 'RoutingKeyTooLong' })
@@ -86,7 +86,7 @@ describe('a RabbitMQ message', () => {
     ])
   })
 
-  it('carries a binary payload and maximum-size mapped headers', async () => {
+  it('delivers a binary payload and a 6 kB mapped header unchanged', async () => {
     await broker.declare('binary')
     const publisher = open('binary', {
       format: 'binary',
@@ -102,7 +102,7 @@ describe('a RabbitMQ message', () => {
     expect(fromAmqp(message)).toMatchObject({ id: event.id, data: Buffer.from([0, 0xff, 0x80]) })
   })
 
-  it('is retried after a return until a queue is bound, without affecting other messages', async () => {
+  it('reports only the unroutable message in a batch as RabbitMQUnroutable until a queue is bound', async () => {
     await broker.declare('returns', { bindingKey: 'OrderCreated' })
     const publisher = open('returns')
     const unbound = { id: 'b', eventType: 'Unbound' }
@@ -140,7 +140,7 @@ describe('a RabbitMQ message', () => {
     expect(await post('stranger', guest)).toMatchObject([accepted])
   })
 
-  it('fails without affecting other messages if its size closes the channel', async () => {
+  it("fails only the message that exceeds the broker's max_message_size", async () => {
     await broker.declare('size')
     const events = [{ id: 'a' }, { id: 'b', payload: JSON.stringify('x'.repeat(MAX_MESSAGE_BYTES)) }, { id: 'c' }]
 
@@ -159,7 +159,7 @@ describe('a RabbitMQ message', () => {
     expect(await post('/shop')).toMatchObject([{ code: 'RabbitMQVirtualHostRefused' }])
   })
 
-  it('requires only write permission and is rejected individually for a forbidden routing key', async () => {
+  it('reports RabbitMQAccessRefused for a write-only user only if the routing key or exchange is forbidden', async () => {
     await broker.declare('topics')
     await broker.evaluate(`
       Users = rabbit_auth_backend_internal,
@@ -231,7 +231,7 @@ describe('RabbitMQ failures', () => {
     expect(proxy.accepted()).toBe(2)
   })
 
-  it('a blocked connection receives no more writes and does not count as a delivery attempt', async () => {
+  it('publishing returns RabbitMQBlocked without sending while a memory alarm blocks the connection', async () => {
     await broker.declare('blocked')
     const publisher = open('blocked')
     await send(publisher)

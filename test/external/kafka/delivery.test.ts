@@ -35,7 +35,7 @@ afterAll(() => kafka.stop().finally(() => tap.close()))
 const rig = await relayRig()
 await rig.api.db.query(inboxSql({ schema: 'outbox' }))
 
-describe('a record', () => {
+describe('a Kafka record', () => {
   it('is sent with acks=all', async () => {
     await kafka.createTopic('acks')
     await publishEvents(kafkaPublisher({ bootstrapServers: `127.0.0.1:${advertisedPort}`, topic: 'acks' }))

@@ -79,7 +79,7 @@ function describeKnex({ engine, title, asRoot, connection, driverOptions, rowOpt
     },
   })
 
-  test(`Knex on ${title}: an event whose handler calls rollback() is not handled`, async () => {
+  test(`Knex on ${title}: inbox.handle() throws if the handler calls rollback()`, async () => {
     await expect(inbox.handle('undone', async (trx) => void (await trx.rollback()))).rejects.toBeInstanceOf(Error)
   })
 }
