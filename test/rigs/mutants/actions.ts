@@ -24,7 +24,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: mysqlFunction('choose_again'),
     find: 'AND keys_in_flight.seq IS NULL',
     replace: '',
-    killers: [{ file: 'test/db/races/operators.test.ts', test: "doesn't reroute a key" }],
+    killers: [{ file: 'test/db/races/operators.test.ts', test: 'reroute skips a key' }],
   },
   {
     name: 'reroute-past-a-moved-event',
@@ -33,7 +33,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'OR is_key_locked',
     replace: 'OR true',
     mysql: { file: mysqlFunction('choose_again'), find: 'AND keys_moved.seq IS NULL', replace: '' },
-    killers: [{ file: 'test/db/races/operators.test.ts', test: 'has moved an event' }],
+    killers: [{ file: 'test/db/races/operators.test.ts', test: 'while this reroute is waiting' }],
   },
   {
     name: 'mysql-reroute-takes-a-delivery-for-a-move',
@@ -41,7 +41,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: mysqlFunction('choose_again'),
     find: 'AND NOT JSON_CONTAINS(departed.sources, JSON_QUOTE(moved.destination))',
     replace: '',
-    killers: [{ file: 'test/db/races/operators.test.ts', test: 'moves the rest of a key' }],
+    killers: [{ file: 'test/db/races/operators.test.ts', test: "moves a key's remaining events" }],
   },
   {
     name: 'mysql-reroute-takes-a-second-route-for-a-move',
@@ -49,7 +49,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: mysqlFunction('choose_again'),
     find: 'HAVING COUNT(queued.seq) < COUNT(*)',
     replace: '',
-    killers: [{ file: 'test/db/races/operators.test.ts', test: "moves a key's matching events even" }],
+    killers: [{ file: 'test/db/races/operators.test.ts', test: 'moves events that match the time' }],
   },
   {
     name: 'replay-in-the-order-of-discards',
@@ -58,7 +58,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: "CASE WHEN f.status = 'discarded' THEN m.seq END, ",
     replace: '',
     mysql: { file: MYSQL_OPERATIONS, find: "'m.seq, m.at'", replace: "'m.at, m.seq'" },
-    killers: [{ file: ORDER, test: 'restores the order of a key whose first event was discarded last' }],
+    killers: [{ file: ORDER, test: 'restores commit order' }],
   },
   {
     name: 'route-a-replay-without-a-receipt',
@@ -67,7 +67,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'AND r.replay_id IS NOT NULL',
     replace: 'AND false',
     mysql: { file: mysqlFunction('reroute'), find: 'WHERE queued.replay_id IS NOT NULL', replace: 'WHERE FALSE' },
-    killers: [{ file: ORDER, test: 'queues each unrouted event once' }],
+    killers: [{ file: ORDER, test: 'queues each discarded unrouted event once' }],
   },
   {
     name: 'route-a-replay-without-its-mark',
@@ -76,7 +76,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'r.replay_id, r.again',
     replace: 'r.replay_id, false',
     mysql: { file: mysqlFunction('reroute'), find: 'queued.again', replace: 'FALSE' },
-    killers: [{ file: ORDER, test: 'queues each unrouted event once' }],
+    killers: [{ file: ORDER, test: 'queues each discarded unrouted event once' }],
   },
   {
     name: 'replay-deleted-events',
@@ -94,7 +94,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: " WHEN 'redrive' THEN q.failed_at END",
     replace: ' END',
     mysql: { file: MYSQL_OPERATIONS, find: 'CONCAT(s.failed_at, ', replace: 'CONCAT(' },
-    killers: [{ file: ORDER, test: 'reaches every event even' }],
+    killers: [{ file: ORDER, test: 'retry every event once even' }],
   },
   {
     name: 'retry-the-same-pending-events',
@@ -103,7 +103,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: "WHEN 'send' THEN q.tried_at ",
     replace: '',
     mysql: { file: MYSQL_OPERATIONS, find: "COALESCE(s.tried_at, '0'), ", replace: '' },
-    killers: [{ file: ORDER, test: 'reaches every event even' }],
+    killers: [{ file: ORDER, test: 'retry every event once even' }],
   },
   {
     name: 'cleanup-with-a-moving-cutoff',
@@ -122,7 +122,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     killers: [
       {
         file: 'test/e2e/action-commands.test.ts',
-        test: 'reports remaining in-flight events and exits',
+        test: 'reroute and acknowledge skip in-flight events, exiting',
       },
     ],
   },
@@ -159,7 +159,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     killers: [
       {
         file: 'test/db/queue/backlog-causes.test.ts',
-        test: 'the trait that distinguishes rejected events from accepted events',
+        test: 'the attribute that readContrasts reports as unique',
       },
     ],
   },

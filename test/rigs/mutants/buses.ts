@@ -16,7 +16,7 @@ export const mutantsOfBuses: readonly Mutant[] = [
     file: CONNECT,
     find: 'resource: eventBusArn,',
     replace: 'resource: eventBusArn, keepsKeyOrder: true,',
-    killers: [{ file: TEST, test: 'of one entry holds back only later events' }],
+    killers: [{ file: TEST, test: 'a throttled entry holds back only later events' }],
   },
   {
     name: 'let-a-bus-drop-a-replay',
@@ -56,7 +56,7 @@ export const mutantsOfBuses: readonly Mutant[] = [
     file: CHECK,
     find: 'nowMs + MAX_DELAY_MS - READ_TIMEOUT_MS',
     replace: 'Infinity',
-    killers: [{ file: CHECK_TEST, test: 'skips a retry' }],
+    killers: [{ file: CHECK_TEST, test: 'a failed bus check is not retried' }],
   },
   {
     name: 'check-a-bus-only-once',
@@ -64,7 +64,7 @@ export const mutantsOfBuses: readonly Mutant[] = [
     file: 'src/destinations/eventbridge/connect.ts',
     find: 'losesEventsIfMissing: true',
     replace: 'losesEventsIfMissing: false',
-    killers: [{ file: CHECK_TEST, test: 'whose first check fails' }],
+    killers: [{ file: CHECK_TEST, test: 'a bus whose DescribeEventBus call fails' }],
   },
   {
     name: 'start-the-late-checks-together',
@@ -72,6 +72,6 @@ export const mutantsOfBuses: readonly Mutant[] = [
     file: CHECK,
     find: 'await new Promise((resolve) => setImmediate(resolve))',
     replace: '',
-    killers: [{ file: CHECK_TEST, test: 'lets responses arrive' }],
+    killers: [{ file: CHECK_TEST, test: 'checks that were queued behind hanging' }],
   },
 ]

@@ -53,7 +53,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/attempt.ts',
     find: "if (this.#cutOffResult !== 'refusing') {\n        await handler\n      }",
     replace: '',
-    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: 'a timed-out handler keeps its connection' }],
+    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: "the inbox holds a timed-out handler's connection" }],
   },
   {
     name: 'wait-for-a-silent-connection',
@@ -93,7 +93,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/drivers/kysely-gate.ts',
     find: '!gate.isOpen &&',
     replace: 'false &&',
-    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: 'the Kysely gate blocks statements' }],
+    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: 'a Kysely inbox transaction rejects statements' }],
   },
   {
     name: 'leave-a-statement-running',
@@ -117,7 +117,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/inbox.ts',
     find: 'consumer === undefined || ownsUnnamedInbox',
     replace: 'consumer === undefined',
-    killers: [{ file: 'test/db/postgres/inbox.test.ts', test: 'is skipped by the owner of the unnamed inbox' }],
+    killers: [{ file: 'test/db/postgres/inbox.test.ts', test: 'is skipped by a consumer' }],
   },
   {
     name: 'ignore-a-misspelt-event-type',
@@ -133,7 +133,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/handler-lookup.ts',
     find: 'if (candidates.length > 0)',
     replace: 'if (false)',
-    killers: [{ file: HANDLER_TESTS, test: 'fails a version that has no handler' }],
+    killers: [{ file: HANDLER_TESTS, test: 'selects from a handler array by' }],
   },
   {
     name: 'take-any-resource-for-an-event-id',
@@ -149,6 +149,6 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/writer/define-event.ts',
     find: 'withoutValue(issue)}`,\n      )',
     replace: 'withoutValue(issue) && issue.message}`)',
-    killers: [{ file: 'test/unit/client/define-event.test.ts', test: 'with the path and without the value' }],
+    killers: [{ file: 'test/unit/client/define-event.test.ts', test: 'is rejected for an invalid' }],
   },
 ]

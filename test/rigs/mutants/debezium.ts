@@ -12,12 +12,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file,
     find: 'AND earlier.seq IS NULL',
     replace: '',
-    killers: onPostgres("resumes handing over a key's events only"),
+    killers: onPostgres('skips events until earlier queued events'),
     mysql: {
       file: mysqlFunction('hand_over_event'),
       find: 'IF v_is_ready AND v_is_key_idle THEN',
       replace: 'IF v_is_ready THEN',
-      killers: onMysql("resumes handing over a key's events only"),
+      killers: onMysql('skips events until earlier queued events'),
     },
   },
   {
@@ -26,7 +26,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file: 'src/store/debezium/configure-debezium.ts',
     find: '.filter(({ isShaped }) => isShaped !== true)',
     replace: '',
-    killers: onPostgres('leaves all events of a destination with'),
+    killers: onPostgres('leaves events queued for the relay'),
   },
   {
     name: 'hand-over-early',
@@ -34,12 +34,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file,
     find: 'AND queued.due_at <= clock_timestamp()',
     replace: '',
-    killers: onPostgres('leaves a scheduled event queued'),
+    killers: onPostgres('skips a scheduled event'),
     mysql: {
       file: mysqlFunction('hand_over_event'),
       find: 'AND queued.due_at = UTC_TIMESTAMP(3)',
       replace: '',
-      killers: onMysql('leaves a scheduled event queued'),
+      killers: onMysql('skips a scheduled event'),
     },
   },
   {
@@ -62,12 +62,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file,
     find: "<> 'read committed'",
     replace: "= 'serializable'",
-    killers: onPostgres('never overtakes an event that was committed after its snapshot'),
+    killers: onPostgres('if an earlier event'),
     mysql: {
       file: mysqlFunction('check_key_idle'),
       find: 'ROW_COUNT() = 0',
       replace: 'TRUE',
-      killers: onMysql('never overtakes an event that was committed after its snapshot'),
+      killers: onMysql('if an earlier event'),
     },
   },
   {
@@ -84,7 +84,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file: mysqlFunction('may_hand_over'),
     find: 'AND own.xa_state IS NULL',
     replace: '',
-    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'leaves an event from the XA transaction' }],
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'an event written' }],
   },
   {
     name: 'mysql-feed-any-topic',

@@ -11,7 +11,7 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     killers: [
       {
         file: 'test/e2e/doorbell-client.test.ts',
-        test: 'coalesces 100 rings into two invocations, the second starting',
+        test: 'coalesces 100 calls into two Lambda',
       },
     ],
   },
@@ -29,6 +29,6 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     file: 'lambdas/relay/index.ts',
     find: 'drain: isRing(event)',
     replace: 'drain: isRing(event) && false',
-    killers: [{ file: 'test/e2e/local-stack.test.ts', test: 'starts a relay that exits' }],
+    killers: [{ file: 'test/e2e/local-stack.test.ts', test: 'the invoked relay exits' }],
   },
 ]

@@ -20,7 +20,7 @@ export const mutantsOfErasure: readonly Mutant[] = [
     find: 'WHERE ordering_key IS NOT NULL\n  GROUP BY',
     replace: 'WHERE false\n  GROUP BY',
     mysql: { file: mysqlFunction('erase_events'), find: 'CALL wake(v_queued);', replace: '' },
-    killers: [{ file: ERASURE, test: 'lets a key continue in order' }],
+    killers: [{ file: ERASURE, test: "unblocks a key's remaining events" }],
   },
   {
     name: 'erase-without-a-last-search',
@@ -64,7 +64,7 @@ export const mutantsOfErasure: readonly Mutant[] = [
       find: 'entry.reason = redact(entry.reason, p_selector),',
       replace: '',
     },
-    killers: [{ file: ERASURE, test: "removes the value from audit reasons, other events' errors" }],
+    killers: [{ file: ERASURE, test: 'removes the search text from audit' }],
   },
   {
     name: 'erase-forgets-a-held-lock',

@@ -2,7 +2,7 @@ import type { Mutant } from './mutant.js'
 
 const DISPATCHER = 'src/core/relay/dispatcher.ts'
 const PROPERTIES = 'test/unit/property/dispatcher.test.ts'
-const IN_ORDER = [{ file: PROPERTIES, test: 'writes each key in order without gaps' }]
+const IN_ORDER = [{ file: PROPERTIES, test: "sends each ordering key's events" }]
 
 /** Mutants for sending multiple events with the same ordering key in one request. */
 export const mutantsOfKeyBatches: readonly Mutant[] = [

@@ -10,7 +10,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('has_floor_expired'),
     find: 'c_life_seconds INT DEFAULT 3',
     replace: 'c_life_seconds INT DEFAULT 3000',
-    killers: [{ file: FLOORS, test: 'is claimed after three seconds' }],
+    killers: [{ file: FLOORS, test: 'the event is claimed when the position expires' }],
   },
   {
     name: 'mysql-floor-outlives-a-clock-step',
@@ -18,7 +18,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('has_floor_expired'),
     find: 'c_max_lead_seconds INT DEFAULT 1',
     replace: 'c_max_lead_seconds INT DEFAULT 1000',
-    killers: [{ file: FLOORS, test: 'if the clock was set back' }],
+    killers: [{ file: FLOORS, test: 'the event is claimed immediately' }],
   },
   {
     name: 'mysql-pass-ends-above-the-floor',
@@ -26,7 +26,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('claim'),
     find: 'p_max_crashes > 2',
     replace: 'FALSE',
-    killers: [{ file: FLOORS, test: 'a late commit is found by' }],
+    killers: [{ file: FLOORS, test: 'the event is found by' }],
   },
   {
     name: 'mysql-wait-past-the-floor',
@@ -34,7 +34,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('wait'),
     find: 'has_floor_expired(destination.floors_set_at)',
     replace: 'FALSE',
-    killers: [{ file: FLOORS, test: 'a late commit wakes a waiting' }],
+    killers: [{ file: FLOORS, test: 'a waiting relay wakes up once the position expires' }],
   },
   {
     name: 'mysql-wake-below-the-floor',
@@ -42,7 +42,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('wake'),
     find: 'WHERE destination.floor_next_at > woken.due_at',
     replace: 'WHERE FALSE',
-    killers: [{ file: FLOORS, test: 'as soon as it is first in its key' }],
+    killers: [{ file: FLOORS, test: 'events older than the cached scan' }],
   },
   {
     name: 'mysql-any-event-is-a-head-above-the-floor',
@@ -50,7 +50,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('run_above_floor'),
     find: 'IF(v_floor <= p_seq, v_floor, c_no_floor)',
     replace: 'p_seq',
-    killers: [{ file: FLOORS, test: "a late commit isn't overtaken by a later event" }],
+    killers: [{ file: FLOORS, test: 'the event is still delivered' }],
   },
   {
     name: 'mysql-key-floor-outlives-an-action',
@@ -66,7 +66,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('key_floor_epoch'),
     find: 'SUM(recent.id)',
     replace: 'MAX(recent.id)',
-    killers: [{ file: FLOORS, test: "a replayed event isn't overtaken" }],
+    killers: [{ file: FLOORS, test: 'a replayed event blocks later events even' }],
   },
   {
     name: 'mysql-key-floor-outlives-a-restore',
@@ -74,7 +74,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('key_floor_epoch'),
     find: "CONCAT(v_epoch, '/',",
     replace: "CONCAT('/',",
-    killers: [{ file: FLOORS, test: 'a key floor from an earlier' }],
+    killers: [{ file: FLOORS, test: 'a stale position is ignored so' }],
   },
   {
     name: 'mysql-key-floor-above-unrouted',
@@ -82,7 +82,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('raise_key_floors'),
     find: 'WHERE unrouted.destination = c_unrouted',
     replace: 'WHERE FALSE',
-    killers: [{ file: FLOORS, test: 'that gets a route' }],
+    killers: [{ file: FLOORS, test: 'an older unrouted event blocks later' }],
   },
   {
     name: 'mysql-key-floor-at-a-replay',
@@ -90,7 +90,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('raise_key_floors'),
     find: 'WHERE changed.event_id = head.event_id',
     replace: 'WHERE FALSE',
-    killers: [{ file: FLOORS, test: "an event isn't overtaken if it commits" }],
+    killers: [{ file: FLOORS, test: 'an event blocks later events even' }],
   },
   {
     name: 'mysql-no-key-floors',
@@ -98,6 +98,6 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('lease_events'),
     find: 'CALL raise_key_floors(p_destination, v_epoch, v_taken);',
     replace: 'DO 0;',
-    killers: [{ file: FLOORS, test: 'about as many pages' }],
+    killers: [{ file: FLOORS, test: 'a delivery reads less than 2.5' }],
   },
 ]

@@ -8,7 +8,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('enqueue'),
     find: 'IF v_is_new_key THEN',
     replace: 'IF FALSE THEN',
-    killers: [{ file: 'test/db/mysql/imports.test.ts', test: 'writes each new ordering key twice' }],
+    killers: [{ file: 'test/db/mysql/imports.test.ts', test: 'an uncommitted bulk write that uses' }],
   },
   {
     name: 'mysql-hand-over-between-two-triggers',
@@ -34,7 +34,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('prepare_event'),
     find: 'SET NEW.id = v_existing_id;',
     replace: 'DO 0;',
-    killers: [{ file: 'test/db/mysql/idempotency.test.ts', test: 'the writer returns the first ID' }],
+    killers: [{ file: 'test/db/mysql/idempotency.test.ts', test: 'writing a duplicate idempotency key returns' }],
   },
   {
     name: 'mysql-prune-with-gap-locks',
@@ -42,7 +42,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('prune_locks'),
     find: 'LEVEL READ COMMITTED;',
     replace: 'LEVEL REPEATABLE READ;',
-    killers: [{ file: 'test/db/mysql/cleanup.test.ts', test: "pruning doesn't take gap locks even" }],
+    killers: [{ file: 'test/db/mysql/cleanup.test.ts', test: "cleanup doesn't block writers with gap locks" }],
   },
   {
     name: 'mysql-accept-events-early',
@@ -50,9 +50,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: 'src/store/mysql/installation-gate.ts',
     find: 'DEFAULT (${FAILING_DEFAULT})',
     replace: '',
-    killers: [
-      { file: 'test/upgrade/mysql-convergence.slow.test.ts', test: 'the installation script queues every accepted' },
-    ],
+    killers: [{ file: 'test/upgrade/mysql-convergence.slow.test.ts', test: 'an event inserted between any two' }],
   },
   {
     name: 'mysql-write-to-a-replica',
@@ -60,7 +58,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('require_writer'),
     find: 'IF @@read_only THEN',
     replace: 'IF FALSE THEN',
-    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: "can be monitored but isn't modified" }],
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'read_only stops the relay, cleanup, discard' }],
   },
   {
     name: 'mysql-serve-any-database',

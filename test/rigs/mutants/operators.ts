@@ -18,12 +18,12 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHOOSE,
     find: 'AND (p_action IS NULL OR l.until IS NULL)',
     replace: '',
-    killers: [{ file: EVENT_ACTIONS, test: 'an action skips events in flight' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'discard skips events in flight' }],
     mysql: {
       file: mysqlFunction('choose_again'),
       find: 'in_flight.seq = queued.seq',
       replace: 'FALSE',
-      killers: [{ file: RACES, test: 'skips events that a relay claimed while it waited' }],
+      killers: [{ file: RACES, test: 'discard skips events that a relay claims' }],
     },
   },
   {
@@ -32,7 +32,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: ACT,
     find: 'FOR UPDATE;',
     replace: ';',
-    killers: [{ file: RACES, test: 'skips events that another action changed while it waited' }],
+    killers: [{ file: RACES, test: 'discard skips failed events that are redriven' }],
     mysql: {
       file: mysqlFunction('act'),
       find: 'choose_again(p_action, p_filter,',
@@ -45,7 +45,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: postgresFunction('done_before'),
     find: 'SELECT a.events FROM audit',
     replace: 'SELECT 0 FROM audit',
-    killers: [{ file: EVENT_ACTIONS, test: "repeating an action's request returns the original count" }],
+    killers: [{ file: EVENT_ACTIONS, test: 'repeating a discard' }],
     mysql: { file: mysqlFunction('done_before'), find: 'MAX(entry.events)', replace: 'MAX(0)' },
   },
   {
@@ -93,7 +93,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
       find: 'AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate OFFSET 0)',
       replace: '',
     },
-    killers: [{ file: EVENT_ACTIONS, test: 'cleanup deletes only events that have left all their queues' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'cleanup deletes an event only' }],
     mysql: { file: mysqlFunction('find_expired_events'), find: 'queued.event_id = receipt.event_id', replace: 'FALSE' },
   },
   {
@@ -102,7 +102,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: APPLY_ACTION,
     find: "WHEN 'redrive' THEN 'failed'",
     replace: '',
-    killers: [{ file: HISTORY, test: 'keeps the earlier failure after a redrive' }],
+    killers: [{ file: HISTORY, test: "still reports an event's earlier failure" }],
     mysql: { file: mysqlFunction('apply_action'), find: "WHEN 'redrive' THEN 'failed'", replace: '' },
   },
   {
@@ -111,7 +111,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: postgresFunction('status'),
     find: "WHERE r.outcome IN ('delivered', 'discarded')",
     replace: "WHERE r.outcome <> 'rerouted'",
-    killers: [{ file: HISTORY, test: 'keeps the earlier failure after a redrive' }],
+    killers: [{ file: HISTORY, test: "still reports an event's earlier failure" }],
     mysql: {
       file: mysqlFunction('status'),
       find: "WHERE receipt.outcome IN ('delivered', 'discarded')",
@@ -140,7 +140,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/list/read-payload.ts',
     find: '  await executor.execute(operations.openPayload(schema, { id, actor, request }), options)\n',
     replace: '',
-    killers: [{ file: HISTORY, test: 'each read of a payload is recorded in the audit log' }],
+    killers: [{ file: HISTORY, test: 'reading a payload is recorded' }],
   },
   {
     name: 'count-what-was-acknowledged',
@@ -148,7 +148,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/monitor/causes.ts',
     find: 'COUNT(CASE WHEN NOT q.acknowledged THEN 1 END) AS events',
     replace: 'COUNT(*) AS events',
-    killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'exclude an acknowledged event but include' }],
+    killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'excludes an acknowledged event but includes' }],
   },
   {
     name: 'count-a-blocked-event-twice',
@@ -156,7 +156,9 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/monitor/causes.ts',
     find: ' AND (q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL)',
     replace: '',
-    killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'count each due event once, under' }],
+    killers: [
+      { file: 'test/db/queue/backlog-causes.test.ts', test: 'counts each due event once, grouping blocked events' },
+    ],
   },
   {
     name: 'settle-ends-a-pause',
@@ -164,7 +166,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/postgres/migrations/0005-pause.sql',
     find: '  NEW.paused_until := OLD.paused_until;\n',
     replace: '',
-    killers: [{ file: ACTIONS, test: 'a pause affects only its destination' }],
+    killers: [{ file: ACTIONS, test: 'a paused destination stays paused despite' }],
     mysql: { file: mysqlFunction('keep_pause'), find: 'NEW.paused_until = OLD.paused_until,', replace: '' },
   },
   {
@@ -182,7 +184,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: postgresFunction('reroute_horizon'),
     find: 'is_due_for_routing(q.next_at, q.ordering_key, v_now)',
     replace: 'q.next_at <= v_now',
-    killers: [{ file: ACTIONS, test: 'an unrouted event that does not appear' }],
+    killers: [{ file: ACTIONS, test: 'an event awaiting routing with next_at' }],
     mysql: { file: mysqlFunction('reroute_horizon'), find: ' + INTERVAL 1 MINUTE', replace: '' },
   },
   {
@@ -191,7 +193,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: postgresFunction('reroute'),
     find: 'is_due_for_routing(q.next_at, q.ordering_key, v_now)',
     replace: 'q.next_at <= v_now',
-    killers: [{ file: ACTIONS, test: 'an unrouted event that does not appear' }],
+    killers: [{ file: ACTIONS, test: 'an event awaiting routing with next_at' }],
     mysql: { file: mysqlFunction('reroute'), find: ' OR queued.ordering_key IS NOT NULL', replace: '' },
   },
   {
@@ -200,7 +202,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/actions/action-pages.ts',
     find: "action === 'reroute' && ids.length > 0",
     replace: 'false',
-    killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'preserves key order in a reroute' }],
+    killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'reroute preserves order if an event was' }],
   },
   {
     name: 'sweep-passes-a-skipped-event',
@@ -216,7 +218,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHOOSE,
     find: 'earlier.target = m.target',
     replace: 'false',
-    killers: [{ file: ACTIONS, test: "a replay's limit counts events rather than receipts" }],
+    killers: [{ file: ACTIONS, test: 'a replay counts an event once' }],
     mysql: { file: 'src/store/mysql/operations.ts', find: 'WHERE ${isFirstMatch}', replace: 'WHERE TRUE' },
   },
   {
@@ -225,7 +227,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHANGE_DESTINATIONS,
     find: 'await pause(context, from.name, MOVING)',
     replace: 'void from',
-    killers: [{ file: CHANGES, test: 'cannot be claimed' }],
+    killers: [{ file: CHANGES, test: 'prevents claims until the entire backlog' }],
   },
   {
     name: 'rename-beside-an-open-writer',
@@ -233,7 +235,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHANGE_DESTINATIONS,
     find: 'await waitForOpenTransactions(context)',
     replace: '',
-    killers: [{ file: CHANGES, test: 'waits for a transaction that has written' }],
+    killers: [{ file: CHANGES, test: 'waits for an open transaction' }],
   },
   {
     name: 'migrate-beside-the-rollback',
@@ -241,7 +243,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/routing/fence.ts',
     find: 'latestMs > currentInvocation.startedAtMs',
     replace: 'false',
-    killers: [{ file: CHANGES, test: 'changes nothing after the rollback has' }],
+    killers: [{ file: CHANGES, test: 'changes nothing once a later migration has run' }],
   },
   {
     name: 'deliver-to-a-bus-without-subscribers',

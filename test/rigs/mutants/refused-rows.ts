@@ -11,7 +11,7 @@ export const mutantsOfRefusedRows: readonly Mutant[] = [
     file: 'src/runtime/monitor.ts',
     find: 'await checkRefusedRows(store, telemetry, deadline)',
     replace: '',
-    killers: buildKillers('refused rows show in the metric'),
+    killers: buildKillers('metrics and status report refused rows'),
   },
   {
     name: 'delete-a-row-that-is-still-refused',
@@ -19,7 +19,7 @@ export const mutantsOfRefusedRows: readonly Mutant[] = [
     file: sendCorrectedRow,
     find: "IF v_outcome NOT IN ('sent', 'duplicate') THEN",
     replace: 'IF false THEN',
-    killers: buildKillers('send queues the valid rows'),
+    killers: buildKillers('refused send --unquote queues the valid rows'),
     mysql: {
       file: mysqlFunction('send_corrected_row'),
       find: "IF v_outcome NOT IN ('sent', 'duplicate') THEN",
@@ -32,6 +32,6 @@ export const mutantsOfRefusedRows: readonly Mutant[] = [
     file: 'src/operations/actions/refused-rows.ts',
     find: 'if (uncorrected !== undefined) {',
     replace: 'if (false) {',
-    killers: buildKillers('a row whose mapping failed'),
+    killers: buildKillers('refused send rejects a row whose'),
   },
 ]

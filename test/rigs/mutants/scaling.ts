@@ -10,7 +10,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     file: postgresFunction('take_slot'),
     find: '(slots.held_until > clock_timestamp()) IS NOT TRUE',
     replace: 'true',
-    killers: [{ file: 'test/db/queue/scaling.test.ts', test: 'concurrent relays get no more slots than exist' }],
+    killers: [{ file: 'test/db/queue/scaling.test.ts', test: 'concurrent takeSlot calls acquire no more' }],
     mysql: { file: mysqlFunction('take_slot'), find: 'slot.held_until > UTC_TIMESTAMP(3)', replace: 'FALSE' },
   },
   {
@@ -19,7 +19,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     file: 'src/core/relay/load-watch.ts',
     find: 'outcomes.all * MAX_RETRIED_SHARE',
     replace: 'Infinity',
-    killers: [{ file: scaleOutTests, test: 'neither starts a helper nor requests a slot' }],
+    killers: [{ file: scaleOutTests, test: 'the relay does not try' }],
   },
   {
     name: 'scale-out-for-one-key',
@@ -27,7 +27,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     file: 'src/core/relay/load-watch.ts',
     find: 'recentKeys.size >= MANY_KEYS',
     replace: 'true',
-    killers: [{ file: scaleOutTests, test: 'neither starts a helper nor requests a slot' }],
+    killers: [{ file: scaleOutTests, test: 'the relay does not try' }],
   },
   {
     name: 'restart-a-throttled-relay',

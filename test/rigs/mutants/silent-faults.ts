@@ -12,7 +12,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: findLostEvents,
     find: 'COALESCE(v_start, c_highest_id)',
     replace: 'c_highest_id',
-    killers: lostEvents('the scan of a large table'),
+    killers: lostEvents('the monitor scans one page'),
     mysql: {
       file: mysqlFunction('find_lost_events'),
       find: 'COALESCE(v_start, c_highest_id)',
@@ -38,7 +38,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/operations/diagnostics/diagnose.ts',
     find: 'diagnoseLostEvents(state),',
     replace: '',
-    killers: lostEvents('until it is repaired'),
+    killers: lostEvents('metrics and status report an event'),
   },
   {
     name: 'mysql-install-without-privileges',
@@ -70,7 +70,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/runtime/monitor.ts',
     find: 'name === LIVENESS_METRIC',
     replace: 'false',
-    killers: buildKillers('unit/runtime/monitor.test.ts', 'but not the liveness metric'),
+    killers: buildKillers('unit/runtime/monitor.test.ts', 'a monitor run that fails'),
   },
   {
     name: 'no-alarm-for-an-undeployed-destination',

@@ -49,7 +49,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: PROOFS,
     find: ".includes('0')",
     replace: ".includes('never')",
-    killers: example("another client's deadlock is detected"),
+    killers: example('a commit fails with TransactionAborted'),
   },
   {
     name: 'leave-the-id-usable-after-a-deadlock',
@@ -81,7 +81,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: 'src/client/inbox/inbox.ts',
     find: '    await driver.checkIfJoined?.(tx)\n',
     replace: '',
-    killers: example('inbox.once fails if its effect aborts a joined transaction'),
+    killers: example('inbox.once fails if its callback catches a deadlock'),
   },
   {
     name: 'take-the-record-of-another-instance',
@@ -89,7 +89,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: 'src/store/mysql/inbox.ts',
     find: 'AND call_id = :call_id`',
     replace: 'AND :call_id IS NOT NULL`',
-    killers: example("another instance's inbox record doesn't hide a handler's deadlock"),
+    killers: example('inbox.handle fails after a caught deadlock even'),
   },
   {
     name: 'let-statements-commit-after-a-deadlock',
@@ -97,6 +97,6 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: 'src/client/drivers/mysql2-status.ts',
     find: 'queuedCommands.unshift(queuedCommands.pop())',
     replace: 'queuedCommands.peekBack()',
-    killers: example("a statement queued behind a deadlock isn't autocommitted"),
+    killers: example("a statement queued behind a deadlocked statement isn't autocommitted"),
   },
 ]

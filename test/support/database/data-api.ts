@@ -276,14 +276,14 @@ const broken = {
 
 /** The ways a Data API call can fail, before or after it takes effect. */
 export const callFailures: readonly (readonly [what: string, fault: InjectedFault])[] = [
-  ['has its effect, and its reply is lost', { kind: 'drop-reply' }],
+  ['succeeds but its response is lost', { kind: 'drop-reply' }],
   ['never arrives', { kind: 'reset' }],
-  ['has its effect and is answered 504', { kind: 'error-after', ...unavailable }],
-  ['has no effect and is answered 504', { kind: 'error', ...unavailable }],
-  ['has its effect and is answered 500', { kind: 'error-after', name: 'InternalServerErrorException', status: 500 }],
-  ['is committed and answered as a statement timeout', { kind: 'error-after', ...timedOut }],
-  ['is cancelled by the statement timeout', { kind: 'error', ...timedOut }],
+  ['succeeds but returns HTTP 504', { kind: 'error-after', ...unavailable }],
+  ['fails with HTTP 504', { kind: 'error', ...unavailable }],
+  ['succeeds but returns HTTP 500', { kind: 'error-after', name: 'InternalServerErrorException', status: 500 }],
+  ['commits but reports a statement timeout', { kind: 'error-after', ...timedOut }],
+  ['is canceled by the statement timeout', { kind: 'error', ...timedOut }],
   ['is committed before a failover breaks its connection', { kind: 'error-after', ...broken }],
-  ['is broken off by a failover', { kind: 'error', ...broken }],
-  ['is sent twice by an SDK that does not tell', { kind: 'twice' }],
+  ['is interrupted by a failover', { kind: 'error', ...broken }],
+  ['is silently sent twice by the SDK', { kind: 'twice' }],
 ]

@@ -33,8 +33,8 @@ const failOver = async () => {
   restarted = postgres.restart()
 }
 const moments: readonly (readonly [moment: string, fault: InjectedFault])[] = [
-  ['after it is committed, before its reply', { kind: 'drop-reply', meanwhile: failOver }],
-  ['before it is executed', { kind: 'reset', meanwhile: failOver }],
+  ['after the call runs but before its response', { kind: 'drop-reply', meanwhile: failOver }],
+  ['before the call runs', { kind: 'reset', meanwhile: failOver }],
 ]
 
 describe.each(['claim', 'settle'])("a PostgreSQL crash during a relay's %s call", (name) => {
@@ -96,10 +96,10 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
   })
   const outbox = createOutbox()
   const points: readonly (readonly [what: string, rule: Omit<FaultRule, 'fault'>])[] = [
-    ['the begin of its transaction', { operation: 'BeginTransaction' }],
-    ['a statement of its own', { match: 'INSERT INTO orders' }],
-    ['the insert of its events', { match: '.events (id' }],
-    ['its commit', { operation: 'CommitTransaction' }],
+    ['the start of the transaction', { operation: 'BeginTransaction' }],
+    ["the service's own statement", { match: 'INSERT INTO orders' }],
+    ['the event insert', { match: '.events (id' }],
+    ['the commit', { operation: 'CommitTransaction' }],
   ]
   describe.each(points)('at %s', (_, rule) => {
     it.each(moments)('%s: the order is stored once and its event is delivered', async (__, fault) => {
@@ -149,7 +149,7 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
     outcome: 'tried again' | 'ambiguous',
   ])[] = [
     [
-      'and the server is started anew',
+      'and the server is restarted',
       async () => {
         await postgres.crash()
         await postgres.restart()

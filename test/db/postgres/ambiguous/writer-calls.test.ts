@@ -59,9 +59,9 @@ const expectStoredOnce = async (ids: readonly string[]) => {
 }
 
 const points: readonly (readonly [name: string, rule: Omit<FaultRule, 'fault'>])[] = [
-  ['the begin of a transaction', { operation: 'BeginTransaction' }],
-  ['a statement of the service', { operation: 'Execute', match: 'INSERT INTO orders' }],
-  ['the insert of the events', { operation: 'Execute', match: '.events (id' }],
+  ['the start of the transaction', { operation: 'BeginTransaction' }],
+  ["the service's own statement", { operation: 'Execute', match: 'INSERT INTO orders' }],
+  ['the event insert', { operation: 'Execute', match: '.events (id' }],
   ['the commit', { operation: 'CommitTransaction' }],
 ]
 
