@@ -48,34 +48,31 @@ describe('a bundled and minified service without the optional packages', async (
   it.each([
     ['esm', 'import'],
     ['cjs', 'require'],
-  ] as const)(
-    'has the same exports and errors as the unbundled %s program in both ESM and CommonJS bundles',
-    async (kind, load) => {
-      const unbundledResult = await project.run(kind, {}, buildProgram(load))
-      expect(unbundledResult.err).toBe('')
+  ] as const)('has the same exports and errors as when unbundled if its source format is %s', async (kind, load) => {
+    const unbundledResult = await project.run(kind, {}, buildProgram(load))
+    expect(unbundledResult.err).toBe('')
 
-      const { classes, missing } = JSON.parse(unbundledResult.out) as Record<
-        'classes' | 'missing',
-        Record<string, unknown>
-      >
-      expect(Object.keys(classes)).toEqual(expect.arrayContaining(['OutboxError', 'SqlError', 'KeyBusyError']))
-      for (const name of Object.keys(classes)) {
-        expect(classes[name]).toEqual([name, expect.any(String), true])
-      }
-      for (const name of Object.keys(destinations)) {
-        expect(missing[name]).toEqual([
-          'ConfigurationError',
-          'Configuration',
-          true,
-          expect.stringContaining(`npm install ${name}`),
-        ])
-      }
+    const { classes, missing } = JSON.parse(unbundledResult.out) as Record<
+      'classes' | 'missing',
+      Record<string, unknown>
+    >
+    expect(Object.keys(classes)).toEqual(expect.arrayContaining(['OutboxError', 'SqlError', 'KeyBusyError']))
+    for (const name of Object.keys(classes)) {
+      expect(classes[name]).toEqual([name, expect.any(String), true])
+    }
+    for (const name of Object.keys(destinations)) {
+      expect(missing[name]).toEqual([
+        'ConfigurationError',
+        'Configuration',
+        true,
+        expect.stringContaining(`npm install ${name}`),
+      ])
+    }
 
-      for (const format of ['esm', 'cjs'] as const) {
-        expect(await project.run(kind, {}, buildProgram(load), format), format).toEqual(unbundledResult)
-      }
-    },
-  )
+    for (const format of ['esm', 'cjs'] as const) {
+      expect(await project.run(kind, {}, buildProgram(load), format), format).toEqual(unbundledResult)
+    }
+  })
 })
 
 it('the local stack and an embedded relay run where import() fails, as it does under Jest', async () => {

@@ -83,7 +83,7 @@ describe("the console's login link", () => {
 })
 
 describe('outbox console', () => {
-  test('reports a port that is in use', async () => {
+  test('exits with 2 if --port is already in use', async () => {
     const { port } = new URL(await startConsole())
     expect(await rig.run('console', '--port', port)).toEqual({
       code: 2,

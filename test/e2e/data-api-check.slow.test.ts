@@ -21,7 +21,7 @@ const runCheck = (...flags: string[]) =>
     )
   })
 
-test('data-api-check prints unexpected responses and leaves no objects in the database', async () => {
+test('npm run data-api-check lists unexpected Data API responses without leaving objects in the database', async () => {
   const before = await listDatabaseObjects()
 
   const { code, out } = await runCheck()
@@ -32,7 +32,7 @@ test('data-api-check prints unexpected responses and leaves no objects in the da
   expect(await listDatabaseObjects()).toEqual(before)
 })
 
-test('data-api-check reports an unknown database and exits with 2', async () => {
+test('npm run data-api-check exits with 2 if the database does not exist', async () => {
   const { code, err } = await runCheck('--database', 'absent')
 
   expect(err).toContain('check the database name')

@@ -149,7 +149,7 @@ it('a relay that cannot describe its destinations logs them as unchecked and sti
   expect(await clients.take('queue', 1)).toHaveLength(1)
 })
 
-it('a relay reports a missing queue before any event is sent to it', async () => {
+it('a relay logs destination-missing for a deleted queue before any event is sent to it', async () => {
   await clients.sqs.send(new DeleteQueueCommand({ QueueUrl: stack.description.queues['queue'] }))
 
   const logs = await invokeNewRelay()

@@ -182,9 +182,9 @@ describe('createDoorbell() with OUTBOX_RING_AFTER_COMMIT', () => {
   })
 
   it.each([
-    ['warns once if the process has not created a doorbell', 'on', () => undefined, 1],
-    ['does not warn if the process has created a doorbell elsewhere', 'on', createDoorbell, 0],
-    ['does not warn if the variable is empty', '', () => undefined, 0],
+    ['warns once if the process has not called createDoorbell()', 'on', () => undefined, 1],
+    ['does not warn if the process has called createDoorbell() elsewhere', 'on', createDoorbell, 0],
+    ['does not warn if OUTBOX_RING_AFTER_COMMIT is empty', '', () => undefined, 0],
   ])('writing events through a client that does not invoke the relay %s', async (_, variable, prepare, expected) => {
     vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', variable)
     Object.assign(doorbellState(), { exists: false, isChecked: false })

@@ -5,7 +5,7 @@ import { delivered } from '../support/database/queue-rig.js'
 const { run, json, write, claim, settle, query } = await operatorRig()
 const MARKER = 'jane@example.com'
 
-test('erase removes matching events and prints the matched value only in a dry run', async () => {
+test('outbox erase removes matching events and prints the matched value only in a dry run', async () => {
   await write('OrderPlaced', MARKER)
   await settle('queue', await claim('queue'), delivered)
   await write('OrderPaid', MARKER, 2)
@@ -31,7 +31,7 @@ test('erase removes matching events and prints the matched value only in a dry r
   expect(await json('erase', '--key', MARKER, '--reason', 'again')).toMatchObject({ done: true, events: 0 })
 })
 
-test('erase warns that adopted tables keep their rows, including in a dry run', async () => {
+test('outbox erase warns that adopted tables keep their rows, including in a dry run', async () => {
   await query(`INSERT INTO outbox.adoptions (source, state, revision, definition)
     VALUES ('shop.outbox', 'forwarding', '1', '{}'), ('shop.former', 'undone', '1', '{}')`)
   onTestFinished(async () => {
@@ -45,7 +45,7 @@ test('erase warns that adopted tables keep their rows, including in a dry run', 
   expect((await run('erase', '--key', MARKER, '--reason', 'request 88')).err).toBe(note)
 })
 
-test('erase exits with 1 while a matching event is in flight', async () => {
+test('outbox erase exits with 1 while a matching event is in flight', async () => {
   const [id = ''] = await write('OrderPlaced')
   const claimed = await claim('queue')
   const args = ['erase', '--id', id.toUpperCase(), '--reason', 'request 88']
@@ -78,7 +78,7 @@ test.each([
   ['an empty --aggregate', ['--aggregate', '', '--dry-run'], '--aggregate must be a string of 1 to 255 characters'],
   ['an --id that is not a UUID', ['--id', MARKER, '--dry-run'], '--id must be a UUID'],
   ['--key without --reason', ['--key', MARKER], '--reason is not set'],
-])('erase rejects %s without printing the value', async (_, args, message) => {
+])('outbox erase rejects %s as a usage error that contains no personal data', async (_, args, message) => {
   const { code, err } = await run('erase', ...args)
 
   expect([code, err]).toEqual([2, expect.stringContaining(message)])

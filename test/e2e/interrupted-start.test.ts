@@ -11,7 +11,7 @@ const run = (args: readonly string[], stop: AbortSignal) => runCli(args, fakeTer
 describe.each([
   { args: ['demo'], interrupted: 130 },
   { args: ['local', '--port', '0'], interrupted: 0 },
-])('the $args.0 command', ({ args, interrupted }) => {
+])("the CLI's $args.0 command", ({ args, interrupted }) => {
   it('exits with its usual Ctrl-C exit code if startup fails after Ctrl-C', async () => {
     expect(await run(args, AbortSignal.abort())).toBe(interrupted)
   })

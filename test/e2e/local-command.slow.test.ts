@@ -66,7 +66,7 @@ describe('outbox local -- command', () => {
     expect(stripBanner(await command.ended)).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
   })
 
-  it('reports a command that does not exist', async () => {
+  it('exits with 2 if the command does not exist', async () => {
     expect(stripBanner(await runOutbox(['local', '--relays', '0', '--', 'no-such-program', '--flag']))).toEqual({
       code: 2,
       out: '',

@@ -61,7 +61,7 @@ test('createDataApiDatabase reads either all or none of its connection settings 
   )
 })
 
-test('each bus consumer receives only its event types, in the format of receivedEvent', async () => {
+test('each local consumer of a bus receives only its event types, in the shape that the receivedEvent() test helper returns', async () => {
   const eventsByConsumer: Record<string, unknown[]> = { stock: [], mail: [] }
   for (const [name, events] of Object.entries({ stock: ['Placed'], mail: ['Placed', { type: 'Sent' }] })) {
     await consume(
@@ -154,7 +154,7 @@ test('a local consumer logs the whole error when a handler fails', async () => {
   await expect.poll(() => log.mock.calls).toContainEqual([expect.stringContaining('was not handled'), error])
 })
 
-test('a consumer with an unknown option starts with a warning', async () => {
+test('startLocalConsumer ignores an unknown option with a warning', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   onTestFinished(() => warn.mockRestore())
   const options = { name: 'misspelt', from: 'bus', events: ['A'], maxReceiveCount: 1, batchSize: 1, maxRecieveCount: 2 }

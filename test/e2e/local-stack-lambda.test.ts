@@ -104,7 +104,7 @@ describe('an emulated Lambda function', () => {
   })
 
   it.each(['hang', 'spin'])(
-    'kills an invocation at its timeout and starts the next in a new process (%s)',
+    'kills a handler that would %s forever at its timeout, then starts a new process',
     async (mode) => {
       // Use a fake clock so that only the stuck invocation can time out.
       vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
@@ -172,7 +172,7 @@ describe('an emulated Lambda function', () => {
     expect(await Promise.all(pids.map(isAlive))).toEqual([false, false])
   })
 
-  it('reports a bundle that does not load', async () => {
+  it('fails the invocation with the load error if its bundle is missing or throws on import', async () => {
     expect((await createFunction([], 5, 'broken.mjs').invoke()).error).toEqual({
       name: 'Error',
       message: 'no such setting',

@@ -102,9 +102,9 @@ describe('a local stack', () => {
   })
 
   it.each<[string, string, string, string | undefined, number, string]>([
-    ['fault rules that are not JSON with 400', 'PUT', 'faults', '{', 400, 'the body is not JSON'],
+    ['400 for fault rules that are not JSON', 'PUT', 'faults', '{', 400, 'the body is not JSON'],
     [
-      'an array instead of a fault settings object with 400',
+      '400 for an array instead of a fault settings object',
       'PUT',
       'faults',
       '[]',
@@ -112,7 +112,7 @@ describe('a local stack', () => {
       'the body is []: Invalid input: expected object, received array',
     ],
     [
-      'a fault rule for an unknown service with 400',
+      '400 for a fault rule for an unknown service',
       'PUT',
       'faults',
       '{"rules":[{"service":"s3","fault":{"kind":"reset"}}]}',
@@ -120,7 +120,7 @@ describe('a local stack', () => {
       'rules[0].service is "s3": Invalid option: expected one of "sqs"|"sns"|"events"|"rds-data"|"secretsmanager"',
     ],
     [
-      'a fault rate above 1 with 400',
+      '400 for a fault rate above 1',
       'PUT',
       'faults',
       '{"rules":[{"service":"sqs","fault":{"kind":"reset"},"rate":2}]}',
@@ -128,7 +128,7 @@ describe('a local stack', () => {
       'rules[0].rate is 2: Too big',
     ],
     [
-      'an unknown kind of fault with 400',
+      '400 for an unknown kind of fault',
       'PUT',
       'faults',
       '{"rules":[{"service":"sqs","fault":{"kind":"boom"}}]}',
@@ -136,7 +136,7 @@ describe('a local stack', () => {
       "rules[0].fault.kind is \"boom\": Invalid discriminator value. Expected 'error' | 'throttle'",
     ],
     [
-      'a latency fault without a duration with 400',
+      '400 for a latency fault without a duration',
       'PUT',
       'faults',
       '{"rules":[{"service":"sqs","fault":{"kind":"latency"}}]}',
@@ -144,7 +144,7 @@ describe('a local stack', () => {
       'rules[0].fault.ms is absent',
     ],
     [
-      'a misspelled fault setting with 400',
+      '400 for a misspelled fault setting',
       'PUT',
       'faults',
       '{"rulez":[],"rules":[]}',
@@ -152,16 +152,16 @@ describe('a local stack', () => {
       'rulez is []: Unrecognized key',
     ],
     [
-      'an invocation of an unknown handler with 400',
+      '400 for an invocation of an unknown handler',
       'POST',
       'invoke/doctor',
       undefined,
       400,
       'handler is "doctor", but must be one of: relay, cleanup, monitor, migrate',
     ],
-    ['an invocation whose body is not JSON with 400', 'POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
-    ['an unknown route with 404', 'GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; available routes:'],
-  ])('responds to %s', async (_, method, path, body, status, error) => {
+    ['400 for an invocation whose body is not JSON', 'POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
+    ['404 for an unknown route', 'GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; available routes:'],
+  ])('returns HTTP %s', async (_, method, path, body, status, error) => {
     const response = await call(path, method, body)
 
     expect(response.status).toBe(status)

@@ -9,7 +9,7 @@ import { runOutbox } from '../support/commands/outbox-command.js'
 
 const { run, query, api, environment } = await operatorRig()
 
-test("migrate --config connects using the file's cluster settings and records destination targets", async () => {
+test("outbox migrate --config records a destination's queue URL in the database that the file specifies", async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const file = path.join(folder, 'outbox.json')
@@ -25,7 +25,7 @@ test("migrate --config connects using the file's cluster settings and records de
   ])
 })
 
-test('migrate --config keeps a renamed destination paused and moves its backlog to the new name', async () => {
+test('outbox migrate --config keeps a renamed destination paused and moves its backlog to the new name', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const file = path.join(folder, 'outbox.json')
@@ -59,7 +59,7 @@ test('migrate --config keeps a renamed destination paused and moves its backlog 
   await query('DELETE FROM outbox.queue')
 })
 
-test('migrate --print --from prints an upgrade script only for a released version', async () => {
+test('outbox migrate --print --from prints an upgrade script only for a released schema version', async () => {
   expect((await run('migrate', '--print', '--from', '3')).out).toBe(schemaSql({ schema: 'outbox', from: 3 }))
   expect((await run('migrate', '--print', '--from', '2')).err).toContain(
     `--from is 2. It must be a schema version from 3 to ${schemaVersion}`,
@@ -67,7 +67,7 @@ test('migrate --print --from prints an upgrade script only for a released versio
   expect((await run('migrate', '--from', '3')).err).toContain('--print is not set')
 })
 
-test('migrate --config warns if two destinations send different formats to the same queue', async () => {
+test('outbox migrate --config warns if two destinations send different formats to the same queue', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const file = path.join(folder, 'outbox.json')

@@ -16,7 +16,7 @@ async function sendRequest(RequestType: string, overrides: Readonly<Record<strin
 
 const release = (Release: string) => ({ ResourceProperties: { Release } })
 
-it('a repeated Create request succeeds with the same physical resource ID', async () => {
+it('the migrate function returns the same physical resource ID for a repeated CloudFormation Create request', async () => {
   const first = await sendRequest('Create', release('one'))
   expect(first).toMatchObject({ error: null, Status: 'SUCCESS' })
   expect(await sendRequest('Create', release('one'))).toEqual(first)
@@ -32,7 +32,7 @@ it('a repeated Create request succeeds with the same physical resource ID', asyn
   }
 })
 
-it('after a failed update, rollback and deletion succeed without touching the database', async () => {
+it('the migrate function completes a CloudFormation rollback and deletion without database access after a failed update', async () => {
   const { PhysicalResourceId } = await sendRequest('Create', release('one'))
   await clients.insert('OrderCreated', '{"orderId":42}')
   const message = 'ERROR: permission denied for database; SQLState: 42501'

@@ -81,7 +81,7 @@ describe('a misconfigured relay', () => {
       'schema-refused',
       /served by installation "local", so "second" must not/,
     ],
-  ])('exits with a one-line error: %s', async (_, changes, logId, reason) => {
+  ])('fails with a one-line error if it is configured with %s', async (_, changes, logId, reason) => {
     const { error, logged } = await start(changes)
 
     expect(error).not.toBeNull()

@@ -39,7 +39,7 @@ const sqsOutage = {
   fault: { kind: 'error', name: 'InternalError', status: 500 },
 } as const
 
-it('a failing monitor schedules another run or reports that scheduling failed', async () => {
+it('a failing monitor function schedules another run, or emits WakeUpsFailed if it cannot', async () => {
   const run = async () => {
     const { error, logs } = await stack.invoke('monitor', wakeUp)
     const values = emittedValues(logs).filter(({ name }) => name === 'WakeUpsFailed')

@@ -8,7 +8,7 @@ import { failed, ids, retryAfter } from '../support/database/queue-rig.js'
 
 const { run, json, write, claim, settle, query, environment } = await operatorRig()
 
-test('status shows who paused a destination and why, until it is resumed', async () => {
+test('outbox status shows who paused a destination and why', async () => {
   const eventIds = await write('OrderPlaced', 'k', 2)
   const typoResult = await run('pause', 'qeue', '--reason', 'maintenance')
   expect([typoResult.code, typoResult.err]).toEqual([2, expect.stringContaining('Did you mean "queue"?')])
@@ -37,7 +37,7 @@ test('status shows who paused a destination and why, until it is resumed', async
   expect(ids(await claim('queue'))).toEqual(eventIds)
 })
 
-test('status counts a key as blocked while events wait behind a retry', async () => {
+test('outbox status counts an ordering key as blocked while its events wait behind a retrying event', async () => {
   await write('OrderPlaced', 'k')
   await settle('queue', await claim('queue'), retryAfter(60_000))
   await write('OrderPaid', 'k', 2)
@@ -55,7 +55,7 @@ test('outbox pause warns if the destination was removed or renamed', async () =>
   expect((await run('pause', 'bus', '--reason', 'maintenance')).err).toContain('"bus" was removed or renamed')
 })
 
-test('release --dry-run reports how many events would overtake the failed event, even with uppercase filter values', async () => {
+test('outbox release --dry-run reports how many events would overtake the failed event, even with uppercase filter values', async () => {
   const [id = ''] = await write('OrderPlaced', 'k')
   await settle('queue', await claim('queue'), failed)
   await write('OrderPaid', 'k', 2)
@@ -76,7 +76,7 @@ test('release --dry-run reports how many events would overtake the failed event,
   )
 })
 
-test('list shows prefixed UUIDs in full so that they can be used as filters', async () => {
+test('outbox list does not truncate an aggregate ID or ordering key such as customer-<UUID>', async () => {
   const key = `customer-${randomUUID()}`
   await query(
     `INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, payload) VALUES ('A', '${key}', '${key}', '{}')`,
@@ -85,7 +85,7 @@ test('list shows prefixed UUIDs in full so that they can be used as filters', as
   expect((await run('list')).out).toContain(`${key}  ${key}`)
 })
 
-test('show --payload writes exact bytes to a pipe but truncates and escapes them on a terminal', async () => {
+test('outbox show --payload writes exact bytes to a pipe but truncates and escapes them on a terminal', async () => {
   const id = randomUUID()
   const payload = `["\u202E${'é'.repeat(400_000)}"]`
   await query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'OrderPlaced', $2)`, [id, payload])

@@ -94,13 +94,16 @@ describe('payload size limits', () => {
       SIZES.flatMap((bytes) =>
         bytes === 1 ? [[bytes, 'ascii'] as const] : ALPHABETS.map((alphabet) => [bytes, alphabet] as const),
       ),
-    )('arrives unchanged or fails with an error that states the size limit (%i bytes, %s)', async (bytes, alphabet) => {
-      const testCase = buildCase(bytes, alphabet, PAYLOAD_DESTINATIONS.length)
-      await outbox.write([testCase])
+    )(
+      "arrives unchanged unless it exceeds the destination's limit (%i-byte payload of %s characters)",
+      async (bytes, alphabet) => {
+        const testCase = buildCase(bytes, alphabet, PAYLOAD_DESTINATIONS.length)
+        await outbox.write([testCase])
 
-      expect(await outbox.relay()).toEqual({ errors: [], oversizeClaims: 0 })
-      await verify([testCase])
-    })
+        expect(await outbox.relay()).toEqual({ errors: [], oversizeClaims: 0 })
+        await verify([testCase])
+      },
+    )
   })
 
   describe('events sent in bulk with 8 kB of headers, between small ordered events', () => {
@@ -123,7 +126,7 @@ describe('payload size limits', () => {
         ],
       ],
     ] as [string, [number, number][]][])(
-      'arrive unchanged or fail as too large without blocking the small events (%s)',
+      "arrive unchanged unless they exceed the destination's limit, without blocking the small events (%s)",
       async (_, sizes) => {
         const headers = buildSizedHeaders(8192)
         const largeCases = sizes.flatMap(([bytes, count]) => {

@@ -93,7 +93,7 @@ const findLogLines = (id = '') => log.mock.calls.map(([line]) => String(line)).f
 const countMessages = async (QueueUrl: string) =>
   (await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })).Attributes?.ApproximateNumberOfMessages
 
-test("a rolled-back FIFO consumer resumes in order and skips a bad event with the runbook's SQL", async () => {
+test("a FIFO consumer resumes in order after the runbook's SQL skips an event that always fails", async () => {
   const [skipEventSql = ''] = blocksBelow(runbook, '### A message can never succeed', 'sql')
   const brokenConsumer = await consume('picks', 'ordered', { fails: /./ })
   const [firstId, poisonId] = await publish('OrderPlaced 6', 'OrderPlaced bad', 'OrderCancelled 6')
@@ -113,52 +113,55 @@ test("a rolled-back FIFO consumer resumes in order and skips a bad event with th
 test.each([
   ['bus', (body: { detail: { id: string } }) => body.detail.id],
   ['ordered', (body: { id: string }) => body.id],
-])('the runbook\'s commands trace and empty the DLQ for a consumer of "%s"', async (from, getEventId) => {
-  const [peek, search, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
-    runbook,
-    '## Dead letters',
-  )
-  const [receive, remove] = commandsBelow(runbook, '### A message can never succeed')
-  const brokenConsumer = await consume(`mail-${from}`, from, { fails: /./, maxReceiveCount: 1 })
-  const QueueUrl = brokenConsumer.deadLetterQueueUrl
-  const values: Record<string, string | undefined> = { 'dead-letter queue URL': QueueUrl }
+])(
+  'the runbook\'s commands inspect and redrive the DLQ for a consumer of the destination named "%s"',
+  async (from, getEventId) => {
+    const [peek, search, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
+      runbook,
+      '## Dead letters',
+    )
+    const [receive, remove] = commandsBelow(runbook, '### A message can never succeed')
+    const brokenConsumer = await consume(`mail-${from}`, from, { fails: /./, maxReceiveCount: 1 })
+    const QueueUrl = brokenConsumer.deadLetterQueueUrl
+    const values: Record<string, string | undefined> = { 'dead-letter queue URL': QueueUrl }
 
-  const [id = ''] = await publish(`OrderPlaced ${from}`)
-  await expect.poll(() => countMessages(QueueUrl)).toBe('1')
-  await brokenConsumer.stop()
+    const [id = ''] = await publish(`OrderPlaced ${from}`)
+    await expect.poll(() => countMessages(QueueUrl)).toBe('1')
+    await brokenConsumer.stop()
 
-  const { Messages } = await aws('receiveMessage', peek, values)
-  expect(getEventId(JSON.parse(Messages[0]!.Body) as never)).toBe(id)
-  expect(search).toContain(`--filter-pattern '"<event id>"'`)
-  expect(findLogLines(id)).toEqual([expect.stringContaining('was not handled')])
+    const { Messages } = await aws('receiveMessage', peek, values)
+    expect(getEventId(JSON.parse(Messages[0]!.Body) as never)).toBe(id)
+    expect(search).toContain(`--filter-pattern '"<event id>"'`)
+    expect(findLogLines(id)).toEqual([expect.stringContaining('was not handled')])
 
-  // Add a message that the bus or topic failed to deliver and a message that isn't an event.
-  const undelivered = Messages[0]!.Body.replaceAll(id, crypto.randomUUID()).replace(
-    `OrderPlaced ${from}`,
-    'undelivered',
-  )
-  for (const [index, MessageBody] of [undelivered, 'no event'].entries()) {
-    const group = from === 'ordered' && { MessageGroupId: `key-${index}`, MessageDeduplicationId: `message-${index}` }
-    await sqs.sendMessage({ QueueUrl, MessageBody, ...group })
-  }
-
-  for (const { Body, ReceiptHandle } of (await aws('receiveMessage', receive, values)).Messages) {
-    if (Body === 'no event') {
-      await aws('deleteMessage', remove, { ...values, 'receipt handle': ReceiptHandle })
+    // Add a message that the bus or topic failed to deliver and a message that isn't an event.
+    const undelivered = Messages[0]!.Body.replaceAll(id, crypto.randomUUID()).replace(
+      `OrderPlaced ${from}`,
+      'undelivered',
+    )
+    for (const [index, MessageBody] of [undelivered, 'no event'].entries()) {
+      const group = from === 'ordered' && { MessageGroupId: `key-${index}`, MessageDeduplicationId: `message-${index}` }
+      await sqs.sendMessage({ QueueUrl, MessageBody, ...group })
     }
-    // Skip the minute that the runbook tells the reader to wait.
-    else {
-      await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 })
+
+    for (const { Body, ReceiptHandle } of (await aws('receiveMessage', receive, values)).Messages) {
+      if (Body === 'no event') {
+        await aws('deleteMessage', remove, { ...values, 'receipt handle': ReceiptHandle })
+      }
+      // Skip the minute that the runbook tells the reader to wait.
+      else {
+        await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 })
+      }
     }
-  }
 
-  const { effects } = await consume(`mail-${from}`, from)
-  values['queue URL'] = (await aws('listDeadLetterSourceQueues', findQueue, values)).queueUrls.join()
-  values['queue ARN'] = (await aws('getQueueAttributes', describeQueue, values)).Attributes['QueueArn']
-  values['dead-letter queue ARN'] = (await aws('getQueueAttributes', describeDlq, values)).Attributes['QueueArn']
-  await aws('startMessageMoveTask', move, values)
+    const { effects } = await consume(`mail-${from}`, from)
+    values['queue URL'] = (await aws('listDeadLetterSourceQueues', findQueue, values)).queueUrls.join()
+    values['queue ARN'] = (await aws('getQueueAttributes', describeQueue, values)).Attributes['QueueArn']
+    values['dead-letter queue ARN'] = (await aws('getQueueAttributes', describeDlq, values)).Attributes['QueueArn']
+    await aws('startMessageMoveTask', move, values)
 
-  expect((await aws('listMessageMoveTasks', listTasks, values)).Results).toMatchObject([{ Status: 'COMPLETED' }])
-  expect((await aws('getQueueAttributes', describeDlq, values)).Attributes['ApproximateNumberOfMessages']).toBe('0')
-  await expect.poll(() => effects.toSorted()).toEqual([`OrderPlaced ${from}`, 'undelivered'])
-})
+    expect((await aws('listMessageMoveTasks', listTasks, values)).Results).toMatchObject([{ Status: 'COMPLETED' }])
+    expect((await aws('getQueueAttributes', describeDlq, values)).Attributes['ApproximateNumberOfMessages']).toBe('0')
+    await expect.poll(() => effects.toSorted()).toEqual([`OrderPlaced ${from}`, 'undelivered'])
+  },
+)

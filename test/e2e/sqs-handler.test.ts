@@ -162,7 +162,7 @@ it('sqsHandler passes unregistered event types except OutboxCanary to the * hand
   expect(await clients.waiting('queue')).toBe(0)
 })
 
-describe('a message that fails', () => {
+describe('an SQS message that a consumer fails to handle', () => {
   it('is redelivered without the successful messages and logged without its payload', async () => {
     const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
     onTestFinished(() => log.mockRestore())
@@ -290,7 +290,7 @@ describe('handler selection in sqsHandler', () => {
     expect(await readStock()).toEqual(['any b', 'a'])
   })
 
-  it('calls a handler for every version of the type it is registered under, even if that is another type or *', async () => {
+  it('selects from a handler object by key alone, ignoring the type and version that the handler was defined for', async () => {
     expect(await collectFailures({ Reserved: reserve, Held: reserve }, ...versions, cloudEvent('a', 'Held'))).toEqual(
       [],
     )

@@ -34,48 +34,100 @@ const healthySeries = {
 }
 
 it.each<[situation: string, series: Record<string, string>, time: string, alerts: string[]]>([
-  ['a healthy day', {}, '25h', []],
-  ['a brief backlog', { outbox_backlog_age_seconds: '0x7 90x2' }, '10m', []],
-  ['a persistent backlog', { outbox_backlog_age_seconds: '90x10' }, '10m', ['BacklogAge']],
-  ['an unrouted event', { outbox_unrouted_age_seconds: '90x10' }, '10m', ['UnroutedAge']],
-  ['a failed event', { outbox_failed_events: '0 1' }, '1m', ['FailedEvents']],
-  ['a lost event', { outbox_lost_events: '0 1' }, '1m', ['LostEvents']],
-  ['a refused row', { outbox_refused_rows: '0 1' }, '1m', ['RefusedRows']],
-  ['a poison event', { outbox_suspected_events: '0 1 stale' }, '2m', ['SuspectedEvents']],
-  ['a failover', { outbox_relay_ready: '1 0 0 1x9', outbox_errors_total: '0 5 10x9' }, '5m', []],
+  ['no alert fires for a healthy day', {}, '25h', []],
+  ['no alert fires for a brief backlog', { outbox_backlog_age_seconds: '0x7 90x2' }, '10m', []],
   [
-    'a long outage',
+    'OutboxBacklogAge fires once for a persistent backlog',
+    { outbox_backlog_age_seconds: '90x10' },
+    '10m',
+    ['BacklogAge'],
+  ],
+  [
+    'OutboxUnroutedAge fires once for an unrouted event',
+    { outbox_unrouted_age_seconds: '90x10' },
+    '10m',
+    ['UnroutedAge'],
+  ],
+  ['OutboxFailedEvents fires once for a failed event', { outbox_failed_events: '0 1' }, '1m', ['FailedEvents']],
+  ['OutboxLostEvents fires once for a lost event', { outbox_lost_events: '0 1' }, '1m', ['LostEvents']],
+  ['OutboxRefusedRows fires once for a refused row', { outbox_refused_rows: '0 1' }, '1m', ['RefusedRows']],
+  [
+    'OutboxSuspectedEvents fires once for a poison event',
+    { outbox_suspected_events: '0 1 stale' },
+    '2m',
+    ['SuspectedEvents'],
+  ],
+  ['no alert fires for a failover', { outbox_relay_ready: '1 0 0 1x9', outbox_errors_total: '0 5 10x9' }, '5m', []],
+  [
+    'OutboxRelaySilent and OutboxRelayErrors each fire once for a long outage',
     { outbox_relay_ready: '1 0x9', outbox_errors_total: '0+5x10' },
     '10m',
     ['RelaySilent', 'RelayErrors'],
   ],
-  ['a process that has stopped', { outbox_relay_ready: '1 stale' }, '10m', ['RelaySilent']],
-  ['a process that never started', { outbox_relay_ready: '_' }, '10m', ['RelaySilent']],
-  ['one restart', { process_start_time_seconds: '0 60x10' }, '10m', []],
-  ['a crash loop', { process_start_time_seconds: '0+60x10' }, '10m', ['RelayErrors']],
-  ['a failing monitor', { outbox_unrouted_age_seconds: '0 stale' }, '10m', ['MonitorSilent']],
-  ['a cleanup that is behind for hours', { outbox_cleanup_behind: '1x1500' }, '3h', []],
-  ['a cleanup that is behind for a day', { outbox_cleanup_behind: '1x1500' }, '25h', ['CleanupOverdue']],
-  ['a failing cleanup', { outbox_cleanup_behind: '0 stale' }, '25h', ['CleanupOverdue']],
-  ['a database log that Debezium cannot use', { outbox_debezium_log_down: '0 1' }, '1m', ['DebeziumLogDown']],
-  ['a lost replication slot', { outbox_replication_slot_down: '1x5' }, '5m', ['ReplicationSlotDown']],
-  ['a lagging replication slot', { outbox_replication_slot_lag_bytes: '2000000000x5' }, '5m', ['ReplicationSlotLag']],
+  [
+    'OutboxRelaySilent fires once for a process that has stopped',
+    { outbox_relay_ready: '1 stale' },
+    '10m',
+    ['RelaySilent'],
+  ],
+  [
+    'OutboxRelaySilent fires once for a process that never started',
+    { outbox_relay_ready: '_' },
+    '10m',
+    ['RelaySilent'],
+  ],
+  ['no alert fires for one restart', { process_start_time_seconds: '0 60x10' }, '10m', []],
+  ['OutboxRelayErrors fires once for a crash loop', { process_start_time_seconds: '0+60x10' }, '10m', ['RelayErrors']],
+  [
+    'OutboxMonitorSilent fires once for a failing monitor',
+    { outbox_unrouted_age_seconds: '0 stale' },
+    '10m',
+    ['MonitorSilent'],
+  ],
+  ['no alert fires for a cleanup that is behind for hours', { outbox_cleanup_behind: '1x1500' }, '3h', []],
+  [
+    'OutboxCleanupOverdue fires once for a cleanup that is behind for a day',
+    { outbox_cleanup_behind: '1x1500' },
+    '25h',
+    ['CleanupOverdue'],
+  ],
+  [
+    'OutboxCleanupOverdue fires once for a failing cleanup',
+    { outbox_cleanup_behind: '0 stale' },
+    '25h',
+    ['CleanupOverdue'],
+  ],
+  [
+    'OutboxDebeziumLogDown fires once for a database log that Debezium cannot use',
+    { outbox_debezium_log_down: '0 1' },
+    '1m',
+    ['DebeziumLogDown'],
+  ],
+  [
+    'OutboxReplicationSlotDown fires once for a lost replication slot',
+    { outbox_replication_slot_down: '1x5' },
+    '5m',
+    ['ReplicationSlotDown'],
+  ],
+  [
+    'OutboxReplicationSlotLag fires once for a lagging replication slot',
+    { outbox_replication_slot_lag_bytes: '2000000000x5' },
+    '5m',
+    ['ReplicationSlotLag'],
+  ],
   ['a missing destination', { outbox_destinations_missing: '1 0' }, '1m', ['DestinationsMissing']],
-])(
-  '%s fires exactly the expected alerts, without duplicates from a second relay process',
-  (_, series, time, alerts) => {
-    const input = Object.entries({ ...healthySeries, ...series }).flatMap(([name, values]) =>
-      ['a', 'b'].map((instance) => ({
-        series: `${name}{installation="shop",instance="${instance}"${name === 'outbox_errors_total' ? ',handler="relay"' : ''}}`,
-        values,
-      })),
-    )
-    const expected = alerts.map((name) => ({ labels: `{alertname="Outbox${name}"}`, value: 1 }))
-    const check = { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: time, exp_samples: expected }
+])('with metrics from two relay processes, %s', (_, series, time, alerts) => {
+  const input = Object.entries({ ...healthySeries, ...series }).flatMap(([name, values]) =>
+    ['a', 'b'].map((instance) => ({
+      series: `${name}{installation="shop",instance="${instance}"${name === 'outbox_errors_total' ? ',handler="relay"' : ''}}`,
+      values,
+    })),
+  )
+  const expected = alerts.map((name) => ({ labels: `{alertname="Outbox${name}"}`, value: 1 }))
+  const check = { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: time, exp_samples: expected }
 
-    expectRules(input, check)
-  },
-)
+  expectRules(input, check)
+})
 
 it("OutboxBacklogAge fires even for a destination that is missing from the relay process's configuration", async () => {
   const telemetry = new ProcessTelemetry({ installation: 'shop', destinations: {} })

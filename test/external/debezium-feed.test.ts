@@ -42,7 +42,7 @@ it.each([
 })
 
 it.each([mysql, postgres])(
-  'concurrent writers and a relay preserve key order without errors on $engine',
+  "events reach Debezium's feed table in commit order per key with concurrent writers and a relay on $engine",
   async (rig) => {
     await rig.deploy({ race: { type: 'debezium', topic: 'orders' } })
     await rig.takeFeed()

@@ -165,7 +165,7 @@ describe.each([
     { table: 'outbox', column: isMysql ? 'TEXT' : 'jsonb', format: 'raw' },
     { table: 'avro_outbox', column: isMysql ? 'LONGBLOB' : 'bytea', format: 'binary' },
   ])(
-    "Debezium's router and the relay publish the same records from a $column column",
+    "Debezium's outbox router and the relay publish the same records from a payload column of type $column",
     async ({ table, column, format }) => {
       const aggregates = ['order', 'customer']
       const buildTopicName = (publisher: string, aggregate: string): string =>

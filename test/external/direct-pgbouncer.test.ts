@@ -26,7 +26,7 @@ test('queries through PgBouncer leave no settings in a shared session', async ()
   }
 })
 
-test('set_config is sent to a server but not to a pooler, where it could pin the session', async () => {
+test('a direct connection calls set_config on PostgreSQL but not through PgBouncer, where it could pin the session', async () => {
   const proxy = await startTcpProxy(Number(new URL(url).port))
   onTestFinished(() => proxy.stop())
   proxy.dropReply('set_config')

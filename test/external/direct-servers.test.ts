@@ -112,7 +112,7 @@ describeDirectStore('the mysql2 driver', buildUrl(mysql), async (script) => {
     .finally(() => connection.end())
 })
 
-test('migrate prints the required GRANT if a MySQL user cannot create the schema', async () => {
+test('migrate() throws an error with the required GRANT if a MySQL user cannot create the schema', async () => {
   await expect(migrate(openForTest(buildUrl(mysql)), buildMigrationOptions('denied'))).rejects.toThrow(
     'GRANT ALL ON `denied`.* TO',
   )
@@ -163,8 +163,8 @@ describe.each([postgres, mysql])('a direct connection to $engine', (server) => {
   })
 
   test.each([
-    ['a wrong password and does not print it', 'wrong-s3cret'],
-    ['an empty password', ''],
+    ['an error that omits the password if it is wrong', 'wrong-s3cret'],
+    ['a credentials error if the password is empty', ''],
   ])('fails after one attempt with %s', async (_, wrongPassword) => {
     const { database, proxy } = await openThroughProxy(changeUrl(buildUrl(server), { password: wrongPassword }))
 
@@ -219,7 +219,7 @@ describe.each([postgres, mysql])('a direct connection to $engine', (server) => {
     expect(await pendingWrite).toMatchObject({ repeated: false })
   })
 
-  test('has its locks released by the server if it freezes while receiving rows', async () => {
+  test('loses its row locks if the client stops reading a large result', async () => {
     const otherDatabase = openForTest(buildUrl(server))
     const { database, proxy } = await openThroughProxy(buildUrl(server))
     await run(otherDatabase, 'CREATE TABLE frozen (id integer PRIMARY KEY)')
@@ -265,7 +265,7 @@ test('the error for a secret without credentials includes its name but not its v
 })
 
 // Only RDS can verify a token. Freeze the clock so that the expected token can serve as the user's password.
-test('auth=iam signs a new token for each connection', async () => {
+test('a database URL with auth=iam gets a new RDS authentication token for each connection', async () => {
   await installCertificate(postgres, '127.0.0.1')
   await administer(postgres, 'CREATE USER iam')
   onTestFinished(() => void vi.useRealTimers())

@@ -67,7 +67,7 @@ export function describeDirectStore(name: string, url: string, runScript: (sql: 
       },
     })
 
-    test('upgrades from 0.1.0 despite a lost response and keeps the pending event claimable', async () => {
+    test('keeps a pending event claimable after an upgrade from release 0.1.0 in which a database response is lost', async () => {
       const payload = '{"text": "Grüße 😀"}'
       await runScript(released.schemaSql({ schema: 'upgraded', engine }))
       await run(database, `INSERT INTO upgraded.events (event_type, payload) VALUES ('Old', '${payload}')`)

@@ -22,7 +22,7 @@ await rig.reset([], [])
 
 const listHolders = () => rig.store.horizonHolders({ seconds: 0, transactions: 0 })
 
-test('horizonHolders reports a prepared transaction by name', async () => {
+test('horizonHolders() returns the name of a prepared transaction that blocks vacuum', async () => {
   const session = await rig.openSession()
   await session.query('BEGIN')
   await session.query("PREPARE TRANSACTION 'forgotten'")
@@ -39,7 +39,7 @@ test.each([
     { kind: 'replication-slot', name: 'reports' },
     'SLOT reports',
   ],
-])('horizonHolders reports hot standby feedback %s', async (_, expected, slot) => {
+])('horizonHolders() identifies a hot standby that blocks vacuum %s', async (_, expected, slot) => {
   if (slot !== '') {
     await rig.query("SELECT pg_create_physical_replication_slot('reports')")
   }

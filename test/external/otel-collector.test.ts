@@ -50,7 +50,7 @@ async function startCollector() {
   return { url, stop }
 }
 
-it("the Collector receives one trace from a service's request to a consumer's handler, across a retry", async () => {
+it("the OpenTelemetry Collector receives one trace from a service's request to a consumer's handler, across a retry", async () => {
   const collector = await startCollector()
   const exporter = new OTLPTraceExporter({ url: `${collector.url}/v1/traces` })
   const resource = resourceFromAttributes({ 'service.name': 'shop' })

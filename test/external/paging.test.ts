@@ -80,7 +80,7 @@ it.each([
   ).toContain('SUCCESS')
 })
 
-it('amtool accepts the configuration and routes each alert by severity', () => {
+it('the Alertmanager configuration routes every outbox alert to Slack but only critical alerts to PagerDuty', () => {
   run(amtool, 'check-config', CONFIG)
   const getReceivers = (...labels: readonly string[]): string =>
     run(amtool, 'config', 'routes', 'test', '--config.file', CONFIG, ...labels)

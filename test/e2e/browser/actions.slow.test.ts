@@ -25,7 +25,7 @@ const open = (hash: string, tab = page) => tab.goto(`${incident.stack.descriptio
 const readAuditLog = () =>
   incident.query('SELECT action, reason, cardinality(event_ids) AS events FROM outbox.audit ORDER BY id')
 
-test('a bulk discard requires typing the number of events', async () => {
+test('a bulk discard in the console requires typing the number of events', async () => {
   await open('#/events?status=pending&type=VoucherIssued')
   await page.getByRole('button', { name: 'Discard' }).click()
   const confirmButton = page.getByRole('button', { name: 'Discard 3 events' })
@@ -46,7 +46,7 @@ test('a bulk discard requires typing the number of events', async () => {
   await expect.poll(() => page.getByRole('row').filter({ hasText: 'discarded' }).count()).toBe(3)
 })
 
-test('a retry started from the keyboard shows whether the event failed again or was delivered', async () => {
+test('the console shows whether an event failed again or was delivered after a retry started from the keyboard', async () => {
   await open('#/key?destination=mail&key=customer-7')
   const retryButton = page.getByRole('button', { name: 'Retry…' })
   const retryWithKeyboard = async (reason: string) => {
@@ -101,7 +101,7 @@ test('a rate-limited discard of 1,200 events leaves the remaining events unchang
   await page.getByRole('button', { name: 'Done' }).click()
 })
 
-test('a discard can include matching events with other statuses but not events written later', async () => {
+test('clicking "Include them" in the Discard dialog adds scheduled events but not events written after the preview', async () => {
   const write = (...delays: string[]) =>
     incident.query(`INSERT INTO outbox.events (event_type, destination, payload, available_at)
       SELECT 'PriceChanged', 'nowhere', '{}', now() + unnest('{${delays.join()}}'::interval[]) RETURNING id`)
@@ -127,7 +127,7 @@ test('a discard can include matching events with other statuses but not events w
   expect(remainingEvents).toEqual(laterEvents)
 })
 
-test("times are shown in UTC regardless of the browser's time zone", async () => {
+test("the console shows times in UTC regardless of the browser's time zone", async () => {
   const tab = await browser.newPage({ timezoneId: 'Asia/Kolkata' })
   onTestFinished(() => tab.close())
   await open('#/acts', tab)
@@ -157,7 +157,7 @@ test('the action dialog traps focus until Escape returns it to the button that o
   expect(await page.evaluate('document.activeElement.textContent')).toBe('Replay…')
 })
 
-test('a replay warns about subscribers for a bus but not for a queue', async () => {
+test('the Replay dialog warns that every subscriber gets the replay for a bus but not for a queue', async () => {
   await open('#/events?status=delivered&destination=bus')
   await page.getByRole('button', { name: 'Replay…' }).click()
   const warning = page.getByText('Every subscriber of bus gets the replay')
@@ -219,7 +219,7 @@ test('the Replay dialog shows its confirm button even if the /api/now request fa
   ])
 })
 
-test('a destination can be paused from its row and resumed from its card', async () => {
+test("the console's overview can pause a destination from its table row and resume it from its problem card", async () => {
   const confirm = async (reason: string): Promise<void> => {
     await page.getByLabel('Reason', { exact: true }).fill(reason)
     await page.keyboard.press('Enter')
@@ -239,7 +239,7 @@ test('a destination can be paused from its row and resumed from its card', async
   expect((await readAuditLog()).slice(-2)).toMatchObject([{ action: 'pause' }, { action: 'resume' }])
 })
 
-test('a pause reports that another operator has already paused the destination', async () => {
+test('the Pause dialog reports that another operator has already paused the destination', async () => {
   await open('#/')
   await page.getByRole('button', { name: 'Pause bus' }).click()
   await incident.query(`SELECT outbox.set_paused('bus', true, 'ann', 'upkeep', gen_random_uuid())`)
@@ -272,7 +272,7 @@ test('untrusted event text is escaped on the page and in copied commands', async
   )
 })
 
-test('a large, deeply nested payload is truncated', async () => {
+test("the console's event page truncates a large, deeply nested payload", async () => {
   const [row] = await incident.query(`INSERT INTO outbox.events (event_type, payload)
     VALUES ('Nested', repeat('[', 10000) || '"' || repeat('x', 1000000) || '"' || repeat(']', 10000)) RETURNING id`)
 
@@ -303,7 +303,7 @@ test('the audit log page reloads if a refresh is triggered while its first reque
   await tab.unrouteAll({ behavior: 'wait' })
 })
 
-test('a discard reports skipped in-flight events in both its preview and its result', async () => {
+test('the Discard dialog reports skipped in-flight events in both its preview and its result', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, payload, destination)
     SELECT 'Held', '{}', 'nowhere' FROM generate_series(1, 2)`)
   await incident.query(`INSERT INTO outbox.leases (token, destination, relay, taken_at, until, events)
@@ -322,7 +322,7 @@ test('a discard reports skipped in-flight events in both its preview and its res
   await page.getByRole('button', { name: 'Done' }).click()
 })
 
-test('an erasure requires confirming the previewed count and keeps the value out of the URL', async () => {
+test("the console's Erase page erases events after the user types their count, without putting the search text in the URL", async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, payload, available_at)
     SELECT 'OrderPlaced', '["jane@example.com"]', '2100-01-01' FROM generate_series(1, 2)`)
 
@@ -398,7 +398,7 @@ test('the CLI command in the Replay dialog finishes a stopped replay without dup
     .waitFor()
 })
 
-test('a discard preview recommends pausing if the discard could unblock matching events', async () => {
+test('the Discard dialog recommends pausing the destination if discarding a failed event could unblock matching events', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, destination, ordering_key, payload)
     SELECT 'Blocked', 'bus', 'tenant-1', '{}' FROM generate_series(1, 1001);
     UPDATE outbox.queue SET next_at = NULL, failed_at = due_at

@@ -76,7 +76,7 @@ describe("the console's pages", () => {
     await page.getByRole('link', { name: `event ${await getRejectedEventId()}` }).waitFor()
   })
 
-  test('the key page marks the event that blocks the key', async () => {
+  test("an ordering key's page marks the event that blocks the key", async () => {
     const page = await open('#/key?destination=mail&key=customer-7')
     const blockingRow = page.getByRole('row').filter({ hasText: 'blocks the key' })
     await blockingRow.waitFor()

@@ -40,13 +40,13 @@ async function readPreview(): Promise<string> {
   return page.getByRole('dialog').innerText()
 }
 
-test('the problem card for a failed event shows its risk warning before the action buttons', async () => {
+test("the console's problem card for a failed event shows its risk warning before the action buttons", async () => {
   const card = await findCard('InvalidMessageContents')
 
   expect(await card.innerText()).toMatch(/Risk: a replacement arrives after[^]*Discard…/)
 })
 
-test('the card for retrying events offers only a retry, without a warning', async () => {
+test("the console's problem card for retrying events offers only Retry, without a risk warning", async () => {
   const card = await findCard('InternalError')
   expect(await card.getByRole('button').allInnerTexts()).toEqual(['Retry…'])
   expect(await card.innerText()).not.toContain('Risk:')
@@ -56,7 +56,7 @@ test('the card for retrying events offers only a retry, without a warning', asyn
   expect(await readPreview()).not.toContain('Risk:')
 })
 
-test('the preview of a discard by error code warns about healthy events', async () => {
+test('the Discard dialog warns that an error code filter also matches healthy events', async () => {
   const card = await findCard('InternalError')
 
   await card.getByRole('link', { name: 'View the events' }).click()
@@ -66,7 +66,7 @@ test('the preview of a discard by error code warns about healthy events', async 
   expect(await readPreview()).toMatch(/Risk: this filter also matches healthy events[^]*Discard 1,200 events/)
 })
 
-test('a card formats all counts with thousands separators', async () => {
+test("the console's problem cards format counts with thousands separators", async () => {
   const card = await findCard('InternalError')
 
   expect(await card.innerText()).toMatch(/1,200 rejected events[^]*1,200 events are waiting/)

@@ -57,7 +57,7 @@ describe('the local AWS endpoint', () => {
     expect(response.status).toBe(413)
   })
 
-  it('reports a port that is in use with a one-line error', async () => {
+  it('fails to start with an error that suggests --port if its port is in use', async () => {
     const second = startEndpoint(services.endpoint.port, () => Promise.resolve('cut'))
     await expect(second).rejects.toThrow(
       `port ${services.endpoint.port} is in use: specify a different port with --port, or use --port 0 to select a free port`,
@@ -118,7 +118,7 @@ describe('the SQS emulator', () => {
       },
       'InvalidParameterValue',
     ],
-  ])('rejects only the entry with %s, identified by its ID', async (description, invalidFields, Code) => {
+  ])('rejects only the batch entry that has %s', async (description, invalidFields, Code) => {
     const url = await services.queue('entries')
 
     const response = await send(

@@ -31,7 +31,7 @@ const validEntry: PutEventsRequestEntry = {
 const put = (...entries: PutEventsRequestEntry[]) =>
   services.eventsClient.send(new PutEventsCommand({ Entries: entries }))
 
-describe('PutEvents', () => {
+describe("the EventBridge emulator's PutEvents", () => {
   it('delivers an event to both queues if its bus has two targets', async () => {
     const queues = [await services.bus('shared'), await services.queue('second-target')]
     services.eventBridge.createBus('shared', 'arn:aws:sqs:us-east-1:000000000000:second-target')
@@ -79,7 +79,7 @@ describe('PutEvents', () => {
     ['a detail type of 129 characters', { DetailType: 'x'.repeat(129) }, 'InvalidArgument'],
     ['a source that AWS reserves', { Source: 'aws.s3' }, 'NotAuthorizedForSourceException'],
     ['a trace header of 501 characters', { TraceHeader: 'x'.repeat(501) }, 'InvalidArgument'],
-  ])('rejects only the entry with %s, identified by its index', async (_description, invalidFields, code) => {
+  ])('rejects only the entry that has %s', async (_description, invalidFields, code) => {
     const response = await put(
       { ...validEntry, Detail: '{"n":1}' },
       { ...validEntry, ...invalidFields },

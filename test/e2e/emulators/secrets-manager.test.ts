@@ -64,7 +64,7 @@ describe('the Secrets Manager emulator', () => {
     await expect(createSecret()).rejects.toMatchObject({ name: 'ResourceExistsException' })
   })
 
-  it("reports a missing secret or version with AWS's error name", async () => {
+  it('returns ResourceNotFoundException for a missing secret or version', async () => {
     await expect(get('nothing')).rejects.toMatchObject({
       name: 'ResourceNotFoundException',
       message: "Secrets Manager can't find the specified secret.",

@@ -78,7 +78,7 @@ const joinBodies = (messages: readonly Message[]) => messages.map(({ Body }) => 
 const getReceiveCounts = (messages: readonly Message[]) =>
   messages.map(({ Attributes }) => Number(Attributes?.ApproximateReceiveCount))
 
-describe('a FIFO queue', () => {
+describe('an emulated SQS FIFO queue', () => {
   // LocalStack: test_fifo_receive_message_group_id_ordering
   it('fills a batch from one group before it adds others', async () => {
     const queue = await createQueue('fifo')
@@ -132,7 +132,7 @@ describe('a FIFO queue', () => {
   })
 
   // Inferred from the first test and the receive count test below.
-  it('moves messages to the DLQ if they are received together with a failing message', async () => {
+  it('moves a whole batch to the DLQ after it has been received maxReceiveCount times', async () => {
     const { queue, dead } = await createQueueWithDlq('fifo', 2)
     await queue.send('a1 a2 a3')
 
@@ -254,7 +254,7 @@ describe.for(orders)('a dead-lettered message from a %s queue', (order) => {
 
 // Recorded: start_message_move_task_type_mismatch_rejected
 // LocalStack: test_source_needs_redrive_policy, test_destination_needs_to_exist
-it('a move task is rejected unless it is from a DLQ to an existing queue of the same type', async () => {
+it('StartMessageMoveTask is rejected unless it moves messages from a DLQ to an existing queue of the same type', async () => {
   const { queue, dead, kill } = await createQueueWithDlq('fifo')
   await kill('a1')
 

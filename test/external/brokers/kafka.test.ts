@@ -89,7 +89,7 @@ describe('a Kafka destination', () => {
     expect(results).toEqual(['accepted'])
   })
 
-  it('reports a missing topic and delivers once the topic exists', async () => {
+  it('returns the retryable error KafkaTopicNotFound until the topic is created', async () => {
     const publisher = kafkaPublisher({ bootstrapServers, topic: 'late' })
     expect(await publishEvents(publisher)).toEqual(['busy KafkaTopicNotFound'])
 

@@ -194,7 +194,7 @@ describe('RabbitMQ failures', () => {
     expect(adviseOnError(code, null)).toBeDefined()
   })
 
-  it('a full queue does not count as a delivery attempt', async () => {
+  it('a rejection by a full queue does not count as a delivery attempt', async () => {
     await broker.declare('full', { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } })
     expect(await send(open('full'), buildNumberedEvents(2))).toMatchObject([
       accepted,

@@ -113,38 +113,41 @@ describe.each([
   { by: 'broker', bytes: 6000, maxBytes: undefined, code: 'KafkaRecordTooLarge' },
   { by: 'broker', bytes: 60_000, maxBytes: undefined, code: 'KafkaRecordTooLarge' },
   { by: 'relay', bytes: 4900, maxBytes: 5000, code: 'TooLarge' },
-])('a record of $bytes bytes that the $by rejects between records with the same key', ({ bytes, maxBytes, code }) => {
+])('a $bytes byte Kafka record that the $by rejects as too large', ({ bytes, maxBytes, code }) => {
   it.each([
     { onFailure: 'block', written: ['1', '2'], waiting: ['4', '5'] },
     { onFailure: 'skip', written: ['1', '2', '4', '5'], waiting: [] },
-  ] as const)('is the only event that fails with onFailure $onFailure', async ({ onFailure, written, waiting }) => {
-    const topic = `${onFailure}-${bytes}`
-    await kafka.createTopic(topic, { partitions: 3, config: { 'max.message.bytes': '5000' } })
-    await rig.reset()
-    await rig.configure(['queue'], [{ eventType: '*', to: 'queue', onFailure }])
-    await rig.write(`SELECT n::text, '["' || repeat('x', CASE WHEN (k, n) = (0, 3) THEN ${bytes} ELSE 1 END) || '"]', k::text, NULL
+  ] as const)(
+    'is the only event with its ordering key that fails if onFailure is $onFailure',
+    async ({ onFailure, written, waiting }) => {
+      const topic = `${onFailure}-${bytes}`
+      await kafka.createTopic(topic, { partitions: 3, config: { 'max.message.bytes': '5000' } })
+      await rig.reset()
+      await rig.configure(['queue'], [{ eventType: '*', to: 'queue', onFailure }])
+      await rig.write(`SELECT n::text, '["' || repeat('x', CASE WHEN (k, n) = (0, 3) THEN ${bytes} ELSE 1 END) || '"]', k::text, NULL
       FROM generate_series(1, 5) n, generate_series(0, 9) k
       ORDER BY n, k`)
 
-    const publishers = { queue: kafkaPublisher({ bootstrapServers, topic, maxBytes }) }
-    await rig.pass({ publishers, passMs: 200_000, settings: { leaseSeconds: 200 } })
+      const publishers = { queue: kafkaPublisher({ bootstrapServers, topic, maxBytes }) }
+      await rig.pass({ publishers, passMs: 200_000, settings: { leaseSeconds: 200 } })
 
-    const records = await kafka.read(topic)
-    for (let k = 0; k < 10; k++) {
-      const types = records.filter(({ key }) => key === String(k)).map(({ headers }) => headers['eventType'])
-      expect(types).toEqual(k === 0 ? written : ['1', '2', '3', '4', '5'])
-    }
+      const records = await kafka.read(topic)
+      for (let k = 0; k < 10; k++) {
+        const types = records.filter(({ key }) => key === String(k)).map(({ headers }) => headers['eventType'])
+        expect(types).toEqual(k === 0 ? written : ['1', '2', '3', '4', '5'])
+      }
 
-    const queue = await rig.api.db
-      .query(`SELECT event_type, failed_at IS NOT NULL AS failed, tries, attempts, last_error_code
+      const queue = await rig.api.db
+        .query(`SELECT event_type, failed_at IS NOT NULL AS failed, tries, attempts, last_error_code
       FROM outbox.queue
       ORDER BY seq`)
-    expect(queue).toMatchObject([
-      { event_type: '3', failed: true, last_error_code: code },
-      ...waiting.map((type) => ({ event_type: type, failed: false, tries: 0, attempts: 0, last_error_code: null })),
-    ])
-    expect(await rig.api.db.query('SELECT DISTINCT attempts FROM outbox.receipts')).toEqual([{ attempts: 1 }])
-  })
+      expect(queue).toMatchObject([
+        { event_type: '3', failed: true, last_error_code: code },
+        ...waiting.map((type) => ({ event_type: type, failed: false, tries: 0, attempts: 0, last_error_code: null })),
+      ])
+      expect(await rig.api.db.query('SELECT DISTINCT attempts FROM outbox.receipts')).toEqual([{ attempts: 1 }])
+    },
+  )
 })
 
 it.each(['cloudevents', 'raw'] as const)(

@@ -35,7 +35,7 @@ function kyselyOnDataApi({ engine, api, connection }: Engine, options: object): 
   return new Kysely({ dialect: new DataApiDialect({ mode: engine, driver }) })
 }
 
-test('Kysely warns once about a Data API client that retries', async () => {
+test('a Kysely inbox emits DataApiRetryWarning once if its Data API client has SDK retries enabled', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   onTestFinished(() => warn.mockRestore())
   const handleWith = (options: object) =>
