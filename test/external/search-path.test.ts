@@ -7,6 +7,6 @@ const db = await freshDatabase('search_path')
 const { master, callsOfCommands } = await plantMarkers(db)
 const { url } = await startPgBouncer(db.url(master))
 
-test("migrate and verify never call another user's functions or operators behind PgBouncer", async () => {
+test("outbox migrate and outbox verify never call another user's SQL functions or operators behind PgBouncer", async () => {
   expect(await callsOfCommands({ OUTBOX_DATABASE_URL: url })).toEqual([])
 })

@@ -53,7 +53,7 @@ describe('the alarm topic', () => {
 describe('a topic passed as alarms.topic', () => {
   const forCloudWatch = { Effect: 'Allow', Principal: { Service: 'cloudwatch.amazonaws.com' } }
 
-  it('grants CloudWatch access in the topic policy and the key policy', () => {
+  it('gets topic and KMS key policies that allow CloudWatch to publish', () => {
     const stack = otherStack()
     const masterKey = new Key(stack, 'Key').addAlias('alarms')
 

@@ -8,13 +8,13 @@ function readConsoleFiles(): Promise<Buffer[]> {
   return Promise.all(names.map((name) => readFile(new URL(`../../dist/console/${name}`, import.meta.url))))
 }
 
-it("the console's page is smaller than 60 kB compressed", async () => {
+it("the web console's HTML, JavaScript and CSS total less than 60 kB gzipped", async () => {
   const files = await readConsoleFiles()
 
   expect(files.reduce((sum, file) => sum + gzipSync(file).length, 0)).toBeLessThan(60_000)
 })
 
-it("the console's page loads nothing from other origins", async () => {
+it("the web console's files contain no URLs that load from other origins", async () => {
   const files = await readConsoleFiles()
 
   const addresses = files.flatMap((file) => file.toString().match(/\b(?:https?:)?\/\/[\w.-]+\.[a-z]+[^\s"'`)]*/g) ?? [])

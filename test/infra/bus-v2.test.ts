@@ -85,7 +85,7 @@ function createEncryptedBus(stack = otherStack()): CfnEventBus {
   })
 }
 
-it('eventBus rejects a Custom Event Bus and suggests eventBusV2', () => {
+it('OutboxDestination.eventBus rejects a Custom Event Bus and suggests eventBusV2', () => {
   const stack = otherStack()
   const encrypted = createEncryptedBus(stack)
 
@@ -96,7 +96,7 @@ it('eventBus rejects a Custom Event Bus and suggests eventBusV2', () => {
   }
 })
 
-it('eventBusV2 rejects a classic bus and suggests eventBus', () => {
+it('OutboxDestination.eventBusV2 rejects a classic bus and suggests eventBus', () => {
   const classic = new EventBus(otherStack(), 'Classic')
 
   for (const bus of [classic, 'arn:aws:events:eu-central-1:111122223333:event-bus/orders']) {
@@ -104,13 +104,13 @@ it('eventBusV2 rejects a classic bus and suggests eventBus', () => {
   }
 })
 
-it('eventBusV2 rejects an encrypted bus if the key option is missing', () => {
+it('OutboxDestination.eventBusV2 rejects an encrypted bus if the key option is missing', () => {
   const encrypted = createEncryptedBus()
 
   expect(() => OutboxDestination.eventBusV2(encrypted)).toThrow('OutboxDestination.eventBusV2.key is missing')
 })
 
-it('eventBusV2 rejects an undefined bus', () => {
+it('OutboxDestination.eventBusV2 rejects an undefined bus', () => {
   expect(() => OutboxDestination.eventBusV2(undefined as never)).toThrow('expects a CfnEventBus')
 })
 

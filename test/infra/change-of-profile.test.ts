@@ -91,7 +91,7 @@ it.each([
   ['the service', released.flat],
   ['the outbox', released.nested],
 ] as const)(
-  'changing the profile or upgrading from 0.6.0 keeps the exports in use, with %s in a nested stack',
+  'changing the profile or upgrading from 0.6.0 keeps the stack exports that a service imports (%s is nested)',
   (nested, releasedExports) => {
     const apps = (['on-demand', 'drain', 'continuous'] as const).map((profile) => synthesize(profile, nested))
     const inUse = [...releasedExports, ...apps.flatMap(({ imports }) => imports)]

@@ -109,7 +109,7 @@ describe('OutboxRelay with a cluster in the same app', () => {
     ['a warning if the relay runs every 10 minutes', 30, 10, ['tickKeepsClusterAwake']],
     ['a warning if the relay runs every 30 minutes', 30, 30, ['tickKeepsClusterAwake']],
     ['no warning if the relay runs every 60 minutes', 30, 60, []],
-  ])('with a 30-minute auto-pause delay, emits %s', (_, delay, tick, expected) => {
+  ])('emits %s and the cluster pauses after 30 idle minutes', (_, delay, tick, expected) => {
     const stack = otherStack()
     const cluster = createCluster(stack, {
       serverlessV2MinCapacity: 0,

@@ -269,7 +269,7 @@ describe('synthesis', () => {
     ])
   })
 
-  it("keeps a route's event type and destinations when it suggests onFailure for a FIFO queue", () => {
+  it('prints the existing route with onFailure added in its warning about a FIFO queue', () => {
     const stack = otherStack()
     const routes = [
       { eventType: 'Order*', to: ['bus', 'shipping'] },

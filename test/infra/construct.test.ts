@@ -142,7 +142,7 @@ describe('the OutboxRelay construct', () => {
     })
   })
 
-  it('rejects an invalid name or another region in addDestination', () => {
+  it('throws from addDestination if the name is invalid or the queue is in another region', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
     const add = (name: string, region = 'eu-central-1') => {

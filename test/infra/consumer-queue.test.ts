@@ -183,26 +183,32 @@ describe('the Dropped events alarm', () => {
       'NumberOfNotificationsFailedToRedriveToDlq',
       { TopicName: 'orders' },
     ],
-  ])('watches the metric that AWS emits for %s', (_, buildOverrides, ruleRef, metric, dimensions) => {
-    const { MetricName, Dimensions } = getDroppedAlarm(synthesizeConsumer(buildOverrides).template)
-    const ref = (id: string) => (id.startsWith('QueueRule') ? ruleRef : 'shop')
+  ])(
+    'watches the AWS metric for failed dead-letter deliveries if the source is %s',
+    (_, buildOverrides, ruleRef, metric, dimensions) => {
+      const { MetricName, Dimensions } = getDroppedAlarm(synthesizeConsumer(buildOverrides).template)
+      const ref = (id: string) => (id.startsWith('QueueRule') ? ruleRef : 'shop')
 
-    expect(MetricName).toBe(metric)
-    expect(Object.fromEntries(Dimensions.map(({ Name, Value }) => [Name, resolveIntrinsics(Value, ref)]))).toEqual(
-      dimensions,
-    )
-  })
+      expect(MetricName).toBe(metric)
+      expect(Object.fromEntries(Dimensions.map(({ Name, Value }) => [Name, resolveIntrinsics(Value, ref)]))).toEqual(
+        dimensions,
+      )
+    },
+  )
 
-  it.each([0, 2, 7])('fires for one dropped event and clears if no more follow (%i lookback periods)', (extra) => {
-    const alarm = getDroppedAlarm(synthesizeConsumer().template)
+  it.each([0, 2, 7])(
+    'fires for one dropped event and then clears if CloudWatch looks back %i extra periods',
+    (extra) => {
+      const alarm = getDroppedAlarm(synthesizeConsumer().template)
 
-    expect(watch(alarm, [], { from: 60, to: 7200, extra }).slice(1)).toEqual(['OK'])
-    expect(watch(alarm, [{ atSeconds: 1200, value: 1 }], { from: 60, to: 7200, extra }).slice(1)).toEqual([
-      'OK',
-      'ALARM',
-      'OK',
-    ])
-  })
+      expect(watch(alarm, [], { from: 60, to: 7200, extra }).slice(1)).toEqual(['OK'])
+      expect(watch(alarm, [{ atSeconds: 1200, value: 1 }], { from: 60, to: 7200, extra }).slice(1)).toEqual([
+        'OK',
+        'ALARM',
+        'OK',
+      ])
+    },
+  )
 
   // Otherwise, a rollback would have to remove an export that is in use.
   it("does not require an additional export from the topic's stack", () => {
@@ -225,7 +231,7 @@ describe('the Dropped events alarm', () => {
   })
 })
 
-it('the default lag threshold is accepted even if a property injector sets a shorter retention', () => {
+it('ConsumerQueue keeps its default lagThreshold even if a CDK property injector sets a shorter queue retention', () => {
   const stack = otherStack()
   const inject = (originalProps: object) => ({ ...originalProps, retentionPeriod: Duration.hours(1) })
   PropertyInjectors.of(stack).add({ constructUniqueId: Queue.PROPERTY_INJECTION_ID, inject })
@@ -250,11 +256,11 @@ it('ConsumerQueue adds an info message if its handler has no explicit timeout', 
 })
 
 it.each<[string, (stack: Stack) => object, number]>([
-  ['a standard queue', () => ({}), 10],
-  ['a FIFO queue', fifo, 1],
-  ['a standard queue that subscribes to a FIFO topic', (stack) => ({ ...fifo(stack), order: 'standard' }), 10],
-  ['a FIFO queue with a batchSize', (stack) => ({ ...fifo(stack), batchSize: 4 }), 4],
-])("ConsumerQueue sets the event source mapping's BatchSize for %s", (_, buildOverrides, size) => {
+  ['10 for a standard queue', () => ({}), 10],
+  ['1 for a FIFO queue', fifo, 1],
+  ['10 for a standard queue that subscribes to a FIFO topic', (stack) => ({ ...fifo(stack), order: 'standard' }), 10],
+  ['4 for a FIFO queue whose batchSize is 4', (stack) => ({ ...fifo(stack), batchSize: 4 }), 4],
+])("ConsumerQueue sets the event source mapping's BatchSize to %s", (_, buildOverrides, size) => {
   const { Properties } = resource(
     synthesizeConsumer(buildOverrides).template,
     'AWS::Lambda::EventSourceMapping',

@@ -158,7 +158,7 @@ describe('a MySQL cluster that the stack creates', () => {
   const synthesizeMysqlCluster = (create: Readonly<Record<string, unknown>> = {}) =>
     synthesizeCluster({ engine: 'aurora-mysql', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
 
-  it('has the same defaults as a PostgreSQL cluster and supports auto-pause', () => {
+  it('defaults to encryption, deletion protection and the Data API, with auto-pause if minCapacity is 0', () => {
     expect(getCluster(synthesizeMysqlCluster()).Properties).toMatchObject({
       Engine: 'aurora-mysql',
       EngineVersion: '8.0.mysql_aurora.3.12.0',
@@ -175,19 +175,23 @@ describe('a MySQL cluster that the stack creates', () => {
   })
 
   it.each([
-    ['gets an end-of-support notice with the default version', { engine: 'aurora-mysql' }, 1],
+    ['synthesis prints an end-of-support notice for the default version', { engine: 'aurora-mysql' }, 1],
     [
-      'gets no end-of-support notice with version 3.14.0',
+      'synthesis prints no end-of-support notice for version 3.14.0',
       { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.14.0' },
       0,
     ],
-    ['gets no end-of-support notice if the engine is changed to PostgreSQL', { engine: 'aurora-postgresql' }, 0],
+    [
+      'synthesis prints no end-of-support notice if the engine is PostgreSQL instead',
+      { engine: 'aurora-postgresql' },
+      0,
+    ],
   ])('%s', (_, create, count) => {
     const stack = exampleStack({ cluster: { create, database: 'orders' } })
     expect(Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('February 17, 2027'))).toHaveLength(count)
   })
 
-  it('lets the migration create triggers without enabling the binary log, which prevents pausing', () => {
+  it('requires TLS and sets log_bin_trust_function_creators without enabling the binary log', () => {
     const { Family, Parameters } = resource(
       synthesizeMysqlCluster(),
       'AWS::RDS::DBClusterParameterGroup',

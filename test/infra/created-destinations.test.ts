@@ -240,7 +240,7 @@ describe('addDeadLetterAlarm with multiple stacks', () => {
     Template.fromStack(busConsumer).resourcePropertiesCountIs('AWS::CloudWatch::Alarm', { Namespace: 'AWS/SQS' }, 2)
   })
 
-  it("explains the dependency cycle if the consumer's stack subscribes after the call", () => {
+  it("fails synthesis with advice if it is called before the consumer's stack subscribes to the bus", () => {
     const { app, outbox, subscribe } = createShop()
     const consumer = new Stack(app, 'Consumer')
     outbox.addDeadLetterAlarm('bus', new Queue(consumer, 'Dead'))

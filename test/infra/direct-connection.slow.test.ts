@@ -83,7 +83,7 @@ function findKeepActiveTargets(template: Template): readonly string[] {
 expectTypeOf<OutboxRelayProps['cluster']['clusterArn']>().toBeString()
 expectTypeOf<StackConfig['destinations'][string]>().toHaveProperty('create')
 
-describe('a direct connection', () => {
+describe('a direct database connection', () => {
   it("connects every function through the instance's VPC without Data API permissions", () => {
     const stack = otherStack()
     createOutbox(stack, { cluster: createInstance(stack), canary: 'on' })
@@ -143,7 +143,7 @@ describe('a direct connection', () => {
     expect(findNatMessage(stack)).toBeUndefined()
   })
 
-  it('is used only by the migrate function with direct-migration, leaving other resources unchanged', () => {
+  it('is used only by the migrate function if connection is "direct-migration"', () => {
     const cluster = { database: 'shop', create: { engine: 'aurora-mysql' } }
     const stack = exampleStack({ cluster, connection: 'direct-migration' })
     const template = lintedTemplate(stack, 'migration')
@@ -168,7 +168,7 @@ describe('a direct connection', () => {
     expect(getDatabaseUrl(lintedTemplate(stack, 'new-cluster'), 'Relay')).toContain('postgres://')
   })
 
-  it('without a VPC causes a warning but still detects two outboxes in the same database', () => {
+  it('synthesis warns about a missing VPC and rejects a second outbox with the same host, database and schema', () => {
     const stack = otherStack()
     const secret = new Secret(stack, 'Secret')
     const install = (id: string, host: string): OutboxRelay =>
@@ -200,7 +200,7 @@ describe('the securityGroups prop', () => {
     (resource(template, 'AWS::Lambda::Function', 'OutboxRelay').Properties.VpcConfig as Record<string, unknown>)
       .SecurityGroupIds
 
-  it("retains an imported group's rules on deletion, unlike those of the outbox's own group", () => {
+  it("deleting the stack retains the rules for an imported group but not those for the outbox's own group", () => {
     const template = synthesizeWithGroups(1, false)
     const outboxGroupId = { 'Fn::GetAtt': [expect.stringMatching(/^OutboxNetworkSecurityGroup/), 'GroupId'] }
     expect(getSecurityGroupIds(template)).toEqual(['sg-00000000', outboxGroupId])
@@ -220,7 +220,7 @@ describe('the securityGroups prop', () => {
     expect(JSON.stringify(getResourcesByType(template, 'AWS::EC2::SecurityGroup'))).not.toContain('0.0.0.0/0')
   })
 
-  it("gets no additional group if it already has Lambda's maximum of five", () => {
+  it("the outbox adds no security group if the list already has Lambda's maximum of five", () => {
     expect(getSecurityGroupIds(synthesizeWithGroups(5, true))).toHaveLength(5)
   })
 })

@@ -152,7 +152,7 @@ describe('brokers and webhooks in the construct', () => {
     ['a string as the secret', 'secret must be a CDK secret', { url, secret: 'hunter2' }],
     ['secretEnv', 'secretEnv is not a prop of OutboxDestination.webhook. Use secret', { url, secretEnv: 'KEY' }],
     ['a misspelled prop', 'Did you mean format?', { url, fromat: 'raw' }],
-  ])('OutboxDestination.webhook rejects %s without revealing credentials', (_, message, props) => {
+  ])('OutboxDestination.webhook rejects %s', (_, message, props) => {
     const create = (): OutboxDestination => OutboxDestination.webhook(props as WebhookDestinationProps)
 
     expect(create).toThrow(message)

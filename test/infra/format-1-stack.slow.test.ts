@@ -45,18 +45,21 @@ it.each<[string, readonly string[]]>([
   ['AWS::RDS::DBSubnetGroup', []],
   ['AWS::EC2::VPC', []],
   ['AWS::EC2::Subnet', []],
-])('upgrading a stack from commit 6b76a10 replaces no %s if the bus\'s naming is "legacy"', (type, updated) => {
-  const getImmutableProperties = (template: Template): object =>
-    Object.fromEntries(
-      Object.entries(getResourcesByType(template, type)).map(([id, { Properties }]) => [
-        id,
-        { ...Properties, ...Object.fromEntries(updated.map((name) => [name, undefined])) },
-      ]),
-    )
+])(
+  'upgrading a stack from release 6b76a10 replaces no %s if the bus sets create.naming to "legacy"',
+  (type, updated) => {
+    const getImmutableProperties = (template: Template): object =>
+      Object.fromEntries(
+        Object.entries(getResourcesByType(template, type)).map(([id, { Properties }]) => [
+          id,
+          { ...Properties, ...Object.fromEntries(updated.map((name) => [name, undefined])) },
+        ]),
+      )
 
-  expect(getImmutableProperties(before)).not.toEqual({})
-  expect(getImmutableProperties(after)).toEqual(getImmutableProperties(before))
-})
+    expect(getImmutableProperties(before)).not.toEqual({})
+    expect(getImmutableProperties(after)).toEqual(getImmutableProperties(before))
+  },
+)
 
 it('a bus without create.naming is passed to the migration in OUTBOX_UNDECIDED_BUSES', () => {
   const [undecided, unique] = [synthesize(current, buildConfig()), synthesize(current, buildConfig('unique'))]

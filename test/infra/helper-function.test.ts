@@ -38,7 +38,7 @@ test('a failed helper invocation goes only to the FailedInvocations queue', () =
   })
 })
 
-test('the helper has enough memory for a full vCPU by default', () => {
+test("the relay's helper function defaults to 1,769 MB, which provides a full vCPU", () => {
   const template = exampleTemplate()
 
   // Lambda allocates one vCPU at 1,769 MB.
@@ -58,7 +58,7 @@ test.each([
 test.each([
   ['uses that parameter when maxHelpers is 0', 0, { Ref: 'Memory' }],
   ['has 1,769 MB when maxHelpers is 1', 1, 1769],
-])('if relayMemory is a CloudFormation parameter, the helper %s', (_, maxHelpers, expected) => {
+])('if relayMemory is a CloudFormation parameter, the helper function %s', (_, maxHelpers, expected) => {
   const stack = otherStack()
   const relayMemory = Size.mebibytes(new CfnParameter(stack, 'Memory', { type: 'Number' }).valueAsNumber)
   const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { relayMemory, relay: { maxHelpers } }))
@@ -66,7 +66,7 @@ test.each([
   expect(getFunctionProperties(Template.fromStack(stack), `${outbox.node.id}Helper`).MemorySize).toEqual(expected)
 })
 
-test("the helper inherits the relay's settings from props, methods, aspects and overrides", () => {
+test("the helper function inherits the relay's settings from CDK props, methods, aspects and overrides", () => {
   const stack = otherStack()
   const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { relayMemory: Size.mebibytes(2048) }))
   const relay = outbox.relayFunction as LambdaFunction

@@ -142,7 +142,7 @@ describe.each([
       ['an aspect', 'warning info', 'warning info', 'info info', 'warning'],
       ['an escape hatch', 'warning info', 'warning info', 'info info', 'warning'],
     ]).filter(([, { expected }]) => expected !== 'refused'),
-  )('gets %s', (_, { way, keyIn, expected }) => {
+  )('synthesis emits %s', (_, { way, keyIn, expected }) => {
     const stack = otherStack()
     const key = keyIn(stack)
 
@@ -161,7 +161,7 @@ describe.each([
     (['an aspect', 'an escape hatch'] as const).flatMap((way) =>
       (['in the same stack', 'in an earlier stack'] as const).map((kind) => [way, kind] as const),
     ),
-  )('can use a key that is set by %s and defined %s if it is also the encryptionKey', (way, kind) => {
+  )('can use a KMS key that %s sets if the key is defined %s and also passed as encryptionKey', (way, kind) => {
     const stack = otherStack()
     const key = keys[kind](stack)
     encrypt(stack, way, key, () => createConsumer(stack, source, key))
@@ -192,7 +192,7 @@ describe.each([
   })
 })
 
-describe('a ConsumerQueue', () => {
+describe('a ConsumerQueue with KMS encryption', () => {
   it('can decrypt with a key that is imported by alias', () => {
     const stack = otherStack()
     createConsumer(stack, 'bus', Alias.fromAliasName(stack, 'Key', 'alias/shop'))
@@ -250,7 +250,11 @@ describe('a ConsumerQueue', () => {
       'info',
       { principals: [sns], actions: requiredActions, conditions: forTopic('invoices') },
     ],
-    ['an info message if its key policy is missing an action', 'info', { principals: [sns], actions: ['kms:Decrypt'] }],
+    [
+      'an info message if its key policy does not allow kms:GenerateDataKey',
+      'info',
+      { principals: [sns], actions: ['kms:Decrypt'] },
+    ],
     [
       'an info message if its key policy allows any principal',
       'info',
@@ -266,7 +270,7 @@ describe('a ConsumerQueue', () => {
       'warning',
       { principals: [new ServicePrincipal('events.amazonaws.com')], actions: requiredActions },
     ],
-  ])('gets %s', (_, level, statement) => {
+  ])('synthesizes with %s', (_, level, statement) => {
     const stack = otherStack()
     const key = new Key(stack, 'Key')
     key.addToResourcePolicy(new PolicyStatement({ resources: ['*'], ...statement }))
@@ -283,7 +287,7 @@ describe('a ConsumerQueue', () => {
       'info info',
     ],
     ['no message if its key is overridden with AWS::NoValue', cdk.Aws.NO_VALUE, ''],
-  ])('gets %s', (_, value, levels) => {
+  ])('synthesizes with %s', (_, value, levels) => {
     const stack = otherStack()
     for (const cfnResource of findQueuesAndTopics(createConsumer(stack, 'bus'))) {
       cfnResource.addPropertyOverride('KmsMasterKeyId', value)
@@ -316,7 +320,7 @@ describe.each(['created', 'provided by the app'])('an alarm topic that is %s', (
       ['an aspect', 'warning', 'warning', 'info', 'warning'],
       ['an escape hatch', 'warning', 'warning', 'info', 'warning'],
     ]),
-  )('gets %s', (_, { way, keyIn, expected }) => {
+  )('synthesis emits %s', (_, { way, keyIn, expected }) => {
     const stack = otherStack()
     const key = keyIn(stack)
 

@@ -33,7 +33,7 @@ test('message options are passed to the relay for destinations with periods in t
   template.hasOutput('DestinationShopqueueArn', {})
 })
 
-test('the construct rejects messageGroupId for a FIFO queue', () => {
+test('OutboxDestination.queue rejects messageGroupId for a FIFO queue', () => {
   const fifo = new Queue(otherStack(), 'Queue', { fifo: true })
 
   expect(() => OutboxDestination.queue(fifo, { messageGroupId: headers.tenant })).toThrow(
@@ -41,19 +41,19 @@ test('the construct rejects messageGroupId for a FIFO queue', () => {
   )
 })
 
-test('the construct rejects a queue header name that AWS reserves', () => {
+test('OutboxDestination.queue rejects a header name that AWS reserves', () => {
   const fifo = new Queue(otherStack(), 'Queue', { fifo: true })
 
   expect(() => OutboxDestination.queue(fifo, { headers: { 'AWS.x': headers.tenant } })).toThrow('which AWS reserves')
 })
 
-test("the construct rejects a mapping for a webhook's Host header", () => {
+test('OutboxDestination.webhook rejects a mapping for the Host header', () => {
   expect(() => OutboxDestination.webhook({ url: 'https://example.com', headers: { Host: headers.tenant } })).toThrow(
     'headers.Host',
   )
 })
 
-test('the construct rejects wildcards and tokens in sourceByType', () => {
+test('OutboxDestination.eventBus rejects wildcards and unresolved CDK tokens in sourceByType', () => {
   const bus = new EventBus(otherStack(), 'Bus')
   const withSources = (sourceByType: Record<string, string>) => () => OutboxDestination.eventBus(bus, { sourceByType })
 
@@ -62,7 +62,7 @@ test('the construct rejects wildcards and tokens in sourceByType', () => {
   expect(withSources({ [bus.eventBusName]: 'shop' })).toThrow('known at synthesis')
 })
 
-test('the construct rejects sourceByType for a Custom Event Bus', () => {
+test('OutboxDestination.eventBusV2 rejects sourceByType', () => {
   const bus = new EventBus(otherStack(), 'Bus')
   const options = { format: 'raw', sourceByType: { A: 'shop' } } as const
 

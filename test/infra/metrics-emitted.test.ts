@@ -64,7 +64,7 @@ describe('the metrics of the bundled handlers', () => {
   }, 240_000)
   afterAll(() => rig.stop())
 
-  it.each(names)('%s is emitted by its function, with its unit and dimensions', (name) => {
+  it.each(names)('%s is emitted with the function, unit and dimensions that the metric catalog lists', (name) => {
     const { emittedBy, unit, byDestination } = metricCatalogue[name]
     const metricValues = emitted.filter((value) => value.name === name)
 

@@ -237,7 +237,7 @@ describe('the dashboard', () => {
     expect(missing).toEqual([])
   })
 
-  it('shows only emitted metrics', () => {
+  it('graphs only metrics from the metric catalog or from Lambda', () => {
     const unknown = metrics.filter(([namespace, name]) =>
       namespace === 'AWS/Lambda'
         ? !lambdaMetrics.includes(String(name))

@@ -46,12 +46,15 @@ it.each([
   ['Monitor', 2, ['OUTBOX_WAKE_UPS', 'OUTBOX_BACKLOG_AGE_SECONDS']],
   ['Cleanup', 2, ['OUTBOX_RELAY_FUNCTION']],
   ['Canary', 2, ['OUTBOX_RELAY_FUNCTION']],
-])('the %s function has %i retries and the variables %j', (name, retries, variables) => {
-  expect(getProperties('AWS::Lambda::EventInvokeConfig', `Outbox${name}`).MaximumRetryAttempts).toBe(retries)
-  expect(Object.keys(getFunctionEnvironment(template, `Outbox${name}Function`))).toEqual(
-    expect.arrayContaining(variables),
-  )
-})
+])(
+  'with the on-demand profile, the %s function has %i Lambda retries and the environment variables %j',
+  (name, retries, variables) => {
+    expect(getProperties('AWS::Lambda::EventInvokeConfig', `Outbox${name}`).MaximumRetryAttempts).toBe(retries)
+    expect(Object.keys(getFunctionEnvironment(template, `Outbox${name}Function`))).toEqual(
+      expect.arrayContaining(variables),
+    )
+  },
+)
 
 it("a CDK escape hatch can remove an alarm's WarmUpConfiguration", () => {
   const stack = otherStack()

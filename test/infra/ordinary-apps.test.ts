@@ -320,7 +320,7 @@ describe('an app with restrictions on IAM roles', () => {
 
   it.each<[string, () => cdk.Stack, object]>([
     [
-      "the stack's permissions boundary, with the caller's credentials",
+      "the stack's permissions boundary with CliCredentialsStackSynthesizer",
       () =>
         createGovernedStack(() => undefined, {
           permissionsBoundary: cdk.PermissionsBoundary.fromArn(boundary),
@@ -361,7 +361,7 @@ describe('an app with restrictions on IAM roles', () => {
     expect(roles).toMatchObject(Array.from({ length: 11 }, () => ({ Properties: properties })))
   })
 
-  it('precreated roles from the Role.customizeRoles report replace all IAM resources and permissions', () => {
+  it('the template has no IAM resources if the app precreates the roles that Role.customizeRoles reports', () => {
     const extractActions = (value: unknown) => new Set(JSON.stringify(value).match(/(?<=")[a-z\d-]+:[A-Z]\w+(?=")/g))
     const defaultTemplate = synthesize(createGovernedStack(() => undefined))
 
@@ -414,12 +414,12 @@ describe('an app with restrictions on IAM roles', () => {
 
   it.each<[string, string, (stack: cdk.Stack) => unknown]>([
     [
-      'an injected role',
+      'a Lambda role that a property injector sets',
       'injectedRole',
       (stack) => createOutbox(inject(stack, LambdaFunction, { role: immutableRole(stack) })),
     ],
     [
-      'an injected VPC',
+      'a Lambda VPC that a property injector sets',
       'injectedVpc',
       (stack) => createOutbox(inject(stack, LambdaFunction, { vpc: isolatedVpc(stack) })),
     ],
@@ -433,7 +433,7 @@ describe('an app with restrictions on IAM roles', () => {
       },
     ],
     [
-      'a proxy whose role is immutable',
+      'an RDS Proxy whose role is immutable',
       'proxyNeedsSecrets',
       (stack) => {
         const vpc = isolatedVpc(stack)
@@ -444,7 +444,7 @@ describe('an app with restrictions on IAM roles', () => {
         createOutbox(stack, { connection: 'direct', cluster, proxy })
       },
     ],
-  ])('%s gets the warning %s', (_, id, build) => {
+  ])('%s causes the %s warning', (_, id, build) => {
     const stack = createStack(temporaryApp())
     build(stack)
 

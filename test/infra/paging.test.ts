@@ -45,7 +45,7 @@ const stack = createStackFromGuide()
 const template = lintedTemplate(stack, 'paging')
 const topic = { Ref: Object.keys(getResourcesByType(template, 'AWS::SNS::Topic'))[0] }
 
-it('every alarm notifies the topic when it fires and clears, with a link to its runbook section', () => {
+it('every alarm in the paging.md example notifies the topic on ALARM and OK, with a runbook link', () => {
   const alarms = Object.values(getResourcesByType(template, 'AWS::CloudWatch::Alarm'))
 
   expect(alarms.length).toBeGreaterThan(5)
@@ -55,7 +55,7 @@ it('every alarm notifies the topic when it fires and clears, with a link to its 
   }
 })
 
-it('CloudWatch can use the encrypted topic and its key', () => {
+it('CloudWatch can publish to the encrypted alarm topic in the paging.md example', () => {
   const forCloudWatch = (type: string) =>
     policyStatements(template, type).filter((statement) =>
       JSON.stringify(statement).includes('cloudwatch.amazonaws.com'),
@@ -67,7 +67,7 @@ it('CloudWatch can use the encrypted topic and its key', () => {
   expect(getWarningIds(stack)).toEqual([])
 })
 
-it('the PagerDuty subscription uses the SNS envelope and keeps its URL out of the template', () => {
+it('the PagerDuty subscription in paging.md uses the SNS envelope and keeps its URL out of the template', () => {
   template.hasResourceProperties('AWS::SNS::Subscription', {
     TopicArn: topic,
     Protocol: 'https',
@@ -76,7 +76,7 @@ it('the PagerDuty subscription uses the SNS envelope and keeps its URL out of th
   })
 })
 
-it("the Slack channel subscribes to both outboxes' topics with a guardrail policy", () => {
+it("the Slack channel in paging.md subscribes to two outboxes' alarm topics with a guardrail policy", () => {
   template.hasResourceProperties('AWS::Chatbot::SlackChannelConfiguration', {
     SnsTopicArns: [topic, billingTopic],
     GuardrailPolicies: [{ Ref: Match.stringLikeRegexp('^ReadAlarms') }],

@@ -109,7 +109,7 @@ describe("removing the outbox from the tutorial's app", () => {
     expect(removed.warehouse).toEqual(prepared.warehouse)
   })
 
-  it('keeps each export for as long as it is imported', () => {
+  it("never removes a CloudFormation export that the consumer's stack still imports", () => {
     expect(findBrokenImports(original, prepared)).toEqual([])
     expect(findBrokenImports(prepared, removed)).toEqual([])
   })

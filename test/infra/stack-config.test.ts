@@ -77,7 +77,7 @@ describe("the stack's configuration", () => {
     }
   })
 
-  it('sets the tags on every taggable resource', () => {
+  it('sets the tags on every function, role, cluster, log group and queue', () => {
     const cluster = { create: {}, database: 'orders' }
     const template = exampleTemplate({ tags: { team: 'orders', 'cost-centre': '42' }, cluster })
     const expectedProperties = {

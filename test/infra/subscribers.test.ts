@@ -13,7 +13,7 @@ import { exampleTemplate, otherStack, buildOutboxProps, resource } from './synth
 const findUnsubscribed = (template: Template): unknown =>
   /OUTBOX_UNSUBSCRIBED[\\":=]+\[(.*?)\]/.exec(JSON.stringify(template))?.[1]?.match(/\w+/g)
 
-it('OUTBOX_UNSUBSCRIBED lists every bus and topic that the app creates, even those with subscribers', () => {
+it('every bus and topic that the app creates is marked to be paused if it is replaced (OUTBOX_UNSUBSCRIBED)', () => {
   const stack = otherStack()
   const deployedEarlier = new Stack(stack.node.root, 'earlier', {
     env: { account: stack.account, region: stack.region },

@@ -96,48 +96,48 @@ describe('the installation name', () => {
 
   it.each<[stack: string, make: () => Stack, installation: string | undefined, isShared: boolean]>([
     [
-      'no warning about sharing between stages if the stack is named after its ID',
+      'no name collision warning for the default name if the stack is named after its construct ID',
       () => createStack('ShopStaging'),
       undefined,
       false,
     ],
     [
-      'no warning about sharing between stages if the stack is in a CDK Stage',
+      'no name collision warning for the default name if the stack is in a CDK Stage',
       () => new Stack(new Stage(temporaryApp(), 'Staging', { env }), 'Shop'),
       undefined,
       false,
     ],
     [
-      'a warning about sharing between stages if the stack has an explicit stackName',
+      'a name collision warning for the default name if the stack has an explicit stackName',
       () => createStack('Shop', { stackName: 'shop-blue' }),
       undefined,
       true,
     ],
     [
-      'a warning about sharing between stages if the parent stack has an explicit stackName',
+      'a name collision warning for the default name if the parent stack has an explicit stackName',
       () => new NestedStack(createStack('Shop', { stackName: 'shop-blue' }), 'Events'),
       undefined,
       true,
     ],
     [
-      'a warning about sharing between stages if only the stack name includes the stage',
+      'a name collision warning for "shop", which omits the stage of the stack ShopStaging',
       () => createStack('ShopStaging'),
       'shop',
       true,
     ],
     [
-      "no warning about sharing between stages if it includes the stack's stage",
+      'no name collision warning for "shop_prod", which includes the stage of the stack shop-prod',
       () => createStack('Shop', { stackName: 'shop-prod' }),
       'shop_prod',
       false,
     ],
     [
-      'no warning about sharing between stages if the stack name has no stage',
+      'no name collision warning for "shop" if the stack name contains no stage',
       () => createStack('Products'),
       'shop',
       false,
     ],
-  ])('causes %s', (_, buildStack, installation, isShared) => {
+  ])('synthesis emits %s', (_, buildStack, installation, isShared) => {
     const stack = buildStack()
     addOutbox(stack, 'Outbox', installation === undefined ? {} : { installation })
 
@@ -145,10 +145,10 @@ describe('the installation name', () => {
   })
 
   it.each([
-    ['a warning if takeOverFrom changes the event source', { takeOverFrom: 'orders' }, true],
+    ['a warning if takeOverFrom changes the default event source', { takeOverFrom: 'orders' }, true],
     ['no warning if takeOverFrom is combined with a source', { takeOverFrom: 'orders', source: 'orders' }, false],
-    ['no warning if takeOverFrom is the same name', { takeOverFrom: 'shop_outbox' }, false],
-  ])('causes %s', (_, props, isChanged) => {
+    ['no warning if takeOverFrom equals the installation name', { takeOverFrom: 'shop_outbox' }, false],
+  ])('synthesis emits %s', (_, props, isChanged) => {
     const stack = otherStack()
     addOutbox(stack, 'Outbox', props)
 

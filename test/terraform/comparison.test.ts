@@ -83,7 +83,7 @@ describe.each(Object.entries(configurations))(
   },
 )
 
-it('the test configurations cover every generated variable and destination type', () => {
+it('the test configurations cover every generated Terraform variable and every destination type', () => {
   const configs = Object.values(configurations)
   expect(
     variables.filter(({ key }) => configs.every((config) => valueAt(config, key) === undefined)).map(({ key }) => key),
@@ -93,7 +93,7 @@ it('the test configurations cover every generated variable and destination type'
   expect(new Set(types)).toEqual(new Set(destinationTypes))
 })
 
-it('settings are the same whether they are stored in one secret or three', () => {
+it('the Terraform module gives the functions the same settings whether settings_secrets is 1 or 3', () => {
   const getEnvironments = (key: string) =>
     readPlannedDeployment(filterByModule(resolvedPlan, key), 'outbox-orders').environments
   expect(
@@ -106,7 +106,7 @@ it('the example in docs/guide/terraform.md produces a plan with five Lambda func
   expect(filterByModule(initialPlan, 'outbox').filter(({ type }) => type === 'aws_lambda_function')).toHaveLength(5)
 })
 
-it('the plan succeeds if the database, network, keys and destinations are created in the same apply', () => {
+it('terraform plan succeeds if the database, network, keys and destinations are created in the same apply', () => {
   const getInstanceKeys = (name: string) =>
     filterByModule(initialPlan, 'same_apply').flatMap((resource) => (resource.name === name ? [resource.index] : []))
 
@@ -116,7 +116,7 @@ it('the plan succeeds if the database, network, keys and destinations are create
   expect(getInstanceKeys('alarms')).toEqual([])
 })
 
-it('every taggable resource has the configured tags', () => {
+it('the Terraform module applies the configured tags to every taggable resource', () => {
   const taggable = filterByModule(initialPlan, 'tuned').filter(({ values }) => 'tags' in values)
   expect(taggable.length).toBeGreaterThan(30)
   expect(taggable.filter(({ values }) => (values.tags as { team?: string } | null)?.team !== 'shop')).toEqual([])

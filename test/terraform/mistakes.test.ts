@@ -172,11 +172,11 @@ afterAll(() => workspace.close())
 
 const messages = Object.values(mistakes).flatMap(([, ...texts]) => texts)
 
-it.each(messages)('the plan fails with: %s', (message) => {
+it.each(messages)('terraform plan rejects invalid module inputs with the error: %s', (message) => {
   expect(errors).toContainEqual(expect.stringContaining(message))
 })
 
-it('the plan reports only the expected errors and never prints a secret', () => {
+it('terraform plan reports only the expected errors for invalid inputs, without revealing a secret', () => {
   expect(errors.filter((error) => !messages.some((message) => error.includes(message)))).toEqual([])
   expect(errors.join()).not.toContain('hunter2')
 })

@@ -15,7 +15,9 @@ it("migrate.zip contains the handler's entire build directory", () => {
   expect(entries.filter(([name, bytes]) => !readFileSync(`dist/lambdas/migrate/${name}`).equals(bytes))).toEqual([])
 })
 
-it('a zip file is reproducible regardless of the time and time zone', async ({ onTestFinished }) => {
+it('rebuilding monitor.zip at another time and in another time zone produces identical bytes', async ({
+  onTestFinished,
+}) => {
   onTestFinished(() => void vi.useRealTimers().unstubAllEnvs())
   vi.stubEnv('TZ', 'Pacific/Auckland').setSystemTime('2040-06-01')
 

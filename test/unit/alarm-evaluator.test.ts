@@ -31,7 +31,7 @@ const evaluateTreatments = (
     evaluate(buildAlarm(datapointsToAlarm, treatment), parseDatapoints(diagram), previousState),
   )
 
-describe('the alarm evaluator', () => {
+describe('the CloudWatch alarm simulator', () => {
   // 'INSUFFICIENT_DATA' in the second column means that the previous state is retained.
   it.each<[number, string, readonly [AlarmState, AlarmState, AlarmState, AlarmState]]>([
     [3, '0 - X - X', ['OK', 'OK', 'OK', 'OK']],
@@ -51,29 +51,32 @@ describe('the alarm evaluator', () => {
     },
   )
 
-  it.each(['- - - - X', '- - - X -'])('stays OK after one recent breach if 3 are required (%s)', (diagram) => {
-    expect(evaluate(buildAlarm(3, 'missing'), parseDatapoints(diagram), 'OK')).toBe('OK')
-  })
+  it.each(['- - - - X', '- - - X -'])(
+    'stays OK if 3 breaches are required and the only datapoint is a recent breach (%s)',
+    (diagram) => {
+      expect(evaluate(buildAlarm(3, 'missing'), parseDatapoints(diagram), 'OK')).toBe('OK')
+    },
+  )
 
   it('stays in ALARM without any data if TreatMissingData is "ignore"', () => {
     expect(evaluate(buildAlarm(3, 'ignore'), parseDatapoints('- - - - -'), 'ALARM')).toBe('ALARM')
   })
 })
 
-describe("an alarm's threshold", () => {
+describe("a simulated alarm's threshold", () => {
   it.each([
     ['GreaterThanThreshold', 'OK', 'ALARM', 'OK'],
     ['GreaterThanOrEqualToThreshold', 'ALARM', 'ALARM', 'OK'],
     ['LessThanThreshold', 'OK', 'OK', 'ALARM'],
     ['LessThanOrEqualToThreshold', 'ALARM', 'OK', 'ALARM'],
-  ] as const)('is compared with equal, higher and lower values using %s', (ComparisonOperator, at, above, below) => {
+  ] as const)('%s fires only for values that satisfy the comparison', (ComparisonOperator, at, above, below) => {
     const singlePeriodAlarm = { ...buildAlarm(1, 'missing'), EvaluationPeriods: 1, ComparisonOperator }
 
     expect([1, 2, 0].map((value) => evaluate(singlePeriodAlarm, [value], 'OK'))).toEqual([at, above, below])
   })
 })
 
-describe('datapoints', () => {
+describe("a simulated alarm's datapoints", () => {
   const values = [
     { atSeconds: 0, value: 3 },
     { atSeconds: 59, value: 5 },
@@ -104,7 +107,7 @@ describe('datapoints', () => {
   })
 })
 
-describe('watching an alarm', () => {
+describe('watching a simulated alarm', () => {
   it('reports each change of state once, in order', () => {
     const definition = {
       ...buildAlarm(2, 'notBreaching'),

@@ -6,7 +6,7 @@ import { interleave } from '../../bench/support/suite.js'
 
 const result = { suite: 's', measure: 'a < b', unit: 'ms', value: 4, baseline: { name: 'peer', value: 2 } }
 
-test('a percentile uses the nearest-rank method', () => {
+test('benchmark percentiles use the nearest-rank method', () => {
   const hundred = Array.from({ length: 100 }, (_, n) => 100 - n)
 
   expect(percentile(hundred, 0.5)).toBe(50)
@@ -15,29 +15,29 @@ test('a percentile uses the nearest-rank method', () => {
 })
 
 test.each([
-  ['accepts a ratio at its minimum', { target: { atLeast: 2 } }, false],
-  ['marks a ratio below its minimum as MISSED', { target: { atLeast: 3 } }, true],
-  ['accepts a ratio at its maximum', { target: { atMost: 2 } }, false],
+  ['does not show MISSED if the ratio to the baseline equals target.atLeast', { target: { atLeast: 2 } }, false],
+  ['shows MISSED if the ratio to the baseline is below target.atLeast', { target: { atLeast: 3 } }, true],
+  ['does not show MISSED if the ratio to the baseline equals target.atMost', { target: { atMost: 2 } }, false],
   [
-    'marks a value above its maximum as MISSED if there is no baseline',
+    'shows MISSED if a result without a baseline exceeds target.atMost',
     { target: { atMost: 2 }, baseline: undefined },
     true,
   ],
-  ['marks NaN as MISSED', { target: { atMost: 2 }, value: Number.NaN }, true],
+  ['shows MISSED if the result is NaN', { target: { atMost: 2 }, value: Number.NaN }, true],
 ])('the benchmark table %s', (_, change, isMissed) => {
   expect(formatResultsTable([{ ...result, ...change }]).includes('MISSED')).toBe(isMissed)
 })
 
 test.each([
-  ['broken', 5],
-  ['not measurable', Number.NaN],
-])("checkGuarantees throws if a benchmark's guaranteed limit is %s", (_, value) => {
+  ['above its limit', 5],
+  ['NaN', Number.NaN],
+])('checkGuarantees throws if a benchmark result that is marked isGuarantee is %s', (_, value) => {
   const guarantee = { ...result, value, target: { atMost: 2 }, isGuarantee: true }
 
   expect(() => checkGuarantees([result, guarantee])).toThrow(/a guarantee is broken.*a < b/s)
 })
 
-test('checkGuarantees ignores a missed target that is not marked isGuarantee', () => {
+test('checkGuarantees ignores a missed benchmark target that is not marked isGuarantee', () => {
   const guarantee = { ...result, target: { atMost: 2 }, isGuarantee: true }
   const speed = { ...result, target: { atLeast: 3 } }
 

@@ -107,7 +107,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     })
 
     it.runIf(engine === 'postgres')(
-      'migrate warns instead of creating database roles until the schema owner has CREATEROLE',
+      'outbox migrate warns instead of creating database roles until the schema owner has CREATEROLE',
       async () => {
         const hosted = await startHostedServer(engine, onTestFinished)
 
@@ -145,7 +145,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       },
     )
 
-    it('migrate suggests only the missing privileges for an existing schema', async () => {
+    it('outbox migrate suggests only the missing privileges for an existing schema', async () => {
       const url = await createUser('partly')
       await admin.query('CREATE SCHEMA second')
       const existingPrivileges =
@@ -163,14 +163,14 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       expect(await outbox(url, 'migrate --schema second')).toMatchObject({ code: 0 })
     })
 
-    it('the grants suggested by a failed migrate --inbox are enough to install the inbox', async () => {
+    it('the grants suggested by a failed outbox migrate --inbox are enough to install the inbox', async () => {
       const url = await createUser('consumer')
       await follow(await outbox(url, 'migrate --inbox --schema stock'))
       expect(await outbox(url, 'migrate --inbox --schema stock')).toMatchObject({ code: 0, err: '' })
     })
 
     it.runIf(engine === 'mysql')(
-      'migrate succeeds without the PROCESS privilege and suggests granting it',
+      'outbox migrate succeeds without the PROCESS privilege and suggests granting it',
       async () => {
         await admin.query('REVOKE PROCESS ON *.* FROM app')
         const migrated = await outbox(ownerUrl, 'migrate')
@@ -191,7 +191,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     })
   })
 
-  it("doctor's suggested grants work for a user with no role or a different role", async () => {
+  it('outbox doctor passes after its suggested grants are applied to a user with no role or only outbox_relay', async () => {
     // Doctor expects a recent relay run.
     await outbox(ownerUrl, once)
 
@@ -307,7 +307,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       expect(await collectLogs('configuration-drift', file)).toEqual([])
     })
 
-    it('reports ignored configuration properties and URL parameters', async () => {
+    it('logs setting-ignored for configuration properties and database URL parameters that it does not use', async () => {
       const url = changeUrl(ownerUrl, { search: 'connection_limit=5' })
       expect(await collectLogs('setting-ignored', { relays: 2, relay: { maxHelpers: 1 } }, url)).toMatchObject([
         { reason: 'the database URL has a parameter that the outbox ignores: connection_limit' },
@@ -318,7 +318,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       )
     })
 
-    it('fails with --once unless a delayed event becomes due before --timeout', async () => {
+    it('exits with 1 under --once if an event is still waiting for its next attempt when --timeout expires', async () => {
       const setNextAttempt = (time: string) => admin.query(`UPDATE outbox.queue SET next_at = '${time}'`)
       await admin.query(insertEvents([2]))
       // Delay the event, as happens when a crashed relay's lease expires.
@@ -368,7 +368,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     })
   })
 
-  it.runIf(engine === 'postgres')('migrate exits with 1 if it cannot build an index', async () => {
+  it.runIf(engine === 'postgres')('outbox migrate exits with 1 if it cannot build an index', async () => {
     await migrate(adminUrl, '--schema duplicates')
     await admin.query('DROP INDEX duplicates.events_idempotency_key')
     await admin.query(
@@ -380,7 +380,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     expect(code).toBe(1)
   })
 
-  it("migrate changes the outbox's installation name if the configuration file sets takeOverFrom", async () => {
+  it('outbox migrate changes the installation name if the configuration file sets takeOverFrom', async () => {
     onTestFinished(async () => migrate(ownerUrl, await writeConfigOption({ takeOverFrom: 'store' })))
     const { out } = await outbox(
       ownerUrl,

@@ -6,7 +6,7 @@ import { ConfigurationError, SchemaError, SqlError } from '../../../src/core/mod
 const sqlError = (sqlState: string | undefined, message: string): SqlError =>
   new SqlError('permanent', message, { errorName: 'DatabaseErrorException', sqlState })
 
-describe('describeFailure', () => {
+describe("the CLI's error reporting", () => {
   it('returns the usage exit code for a ConfigurationError', () => {
     expect(describeFailure(new ConfigurationError('OUTBOX_DATABASE', 'OUTBOX_DATABASE is not set.'))).toEqual({
       line: 'OUTBOX_DATABASE is not set',

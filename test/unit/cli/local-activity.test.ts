@@ -32,7 +32,7 @@ function buildSqsExchange(
 }
 const order = '{"specversion":"1.0","id":"1","source":"shop","type":"OrderCreated","data":{"type":"private"}}'
 
-it('the activity log shows an event type or a message count instead of payloads', () => {
+it('outbox local logs SQS deliveries by event type or message count, without payloads', () => {
   reporter.exchange(buildSqsExchange('orders', [order]))
   reporter.exchange(buildSqsExchange('mail', ['{"type":"private"}']))
   reporter.exchange(buildSqsExchange('audit', [order, order]))
@@ -42,7 +42,7 @@ it('the activity log shows an event type or a message count instead of payloads'
   expect(lines).toEqual(['OrderCreated arrived at orders', 'a message arrived at mail', '3 messages arrived at audit'])
 })
 
-it('the activity log shows the type of an event that arrived at a bus', () => {
+it('outbox local logs the type of an event that arrives at a bus', () => {
   const Entries = [{ EventBusName: 'bus', DetailType: 'OrderCreated', Detail: '{"orderId":42}' }]
   const answer = { status: 200, headers: {}, body: '{"FailedEntryCount":0,"Entries":[{"EventId":"1"}]}' }
 
@@ -56,7 +56,7 @@ it('the activity log shows the type of an event that arrived at a bus', () => {
   expect(lines).toEqual(['OrderCreated arrived at bus'])
 })
 
-it('the activity log omits messages that were rejected or whose response was lost', () => {
+it('outbox local logs no arrival for a message that was rejected or whose response was lost', () => {
   reporter.exchange(buildSqsExchange('orders', [order], { Successful: [], Failed: [{ Id: '0' }] }))
   reporter.exchange(buildSqsExchange('orders', [order], {}, false))
   vi.runAllTimers()
@@ -64,7 +64,7 @@ it('the activity log omits messages that were rejected or whose response was los
   expect(lines).toEqual([])
 })
 
-it('the activity log prints only warnings and errors from function logs, one per line', () => {
+it('outbox local prints only warnings and errors from function logs, one per line', () => {
   reporter.log('relay-1 {"_aws":{"CloudWatchMetrics":[]},"Delivered":3}')
   reporter.log('migrate {"level":"INFO","message":"Migration completed","schema":"outbox"}')
   reporter.log(

@@ -28,12 +28,12 @@ test.each([
   ['1M30S', '2026-12-17T15:28:30.000Z'],
   ['946684800000', '2000-01-01T00:00:00.000Z'],
   ['1796000000000', '2026-11-30T00:53:20.000Z'],
-])('%s is parsed as a time', (text, expected) => {
+])('a CLI time option converts "%s" to the expected UTC time', (text, expected) => {
   expect(new Date(parseTimeOption(text)).toISOString()).toBe(expected)
 })
 
 test.each(['2026-02-31', '2026-12-16T25:00', '1796000000', '10:00', '3y', '1h30', '2026-12-16 10:00+99', '-1h', ''])(
-  '%j is rejected as a time',
+  'a CLI time option rejects %j',
   (text) => {
     expect(() => parseTimeOption(text)).toThrow('It must be a time in UTC')
   },
@@ -47,6 +47,6 @@ test.each([
   ['261222052348', '2026-12-22T05:23:48 or'],
   ['221220260523', '2026-12-22T05:23 or'],
   ['12222026052348', '2026-12-22T05:23 or'],
-])('%j is rejected as an ambiguous time, with both interpretations in the error', (text, readings) => {
+])('a CLI time option rejects %j as ambiguous and explains how it could be read', (text, readings) => {
   expect(() => parseTimeOption(text)).toThrow(readings)
 })

@@ -15,7 +15,7 @@ async function run(args: readonly string[], variables: Readonly<Record<string, s
   return { code: await runCli(args, terminal), out: terminal.outText(), err: terminal.errText() }
 }
 
-describe('a usage error', () => {
+describe('a CLI usage error', () => {
   it.each<[string[], RegExp]>([
     [['status', '--bogus'], /^outbox: unknown option '--bogus'\n$/],
     [['status', '--jsn'], /^outbox: unknown option '--jsn' \(Did you mean --json\?\)\n$/],
@@ -68,7 +68,7 @@ describe('a usage error', () => {
       ['migrate', '--print', '--installation', 'a'],
       /^outbox: option '--print' cannot be used with option '--installation/,
     ],
-  ])('%j exits with code 2 and prints only one line, on stderr', async (args, line) => {
+  ])('outbox %j exits with code 2 and prints only one line, on stderr', async (args, line) => {
     const { code, out, err } = await run(args)
 
     expect(err).toMatch(line)
@@ -127,7 +127,7 @@ const commands = createProgram({
   willChange: () => undefined,
 }).commands.map((command) => command.name())
 
-describe('--help', () => {
+describe('outbox --help', () => {
   it('lists each command under a heading', async () => {
     const { out } = await run(['--help'])
 
@@ -140,7 +140,7 @@ describe('--help', () => {
     actionCommands
       .flatMap(({ examples }) => examples.map(([line]) => line))
       .filter((line) => !/--dry-run|^outbox send|--status pending/.test(line)),
-  )('specifies a destination or status and an ID, key or limit in the example %s', (line) => {
+  )('the example "%s" has --destination or --status as well as --id, --key or --limit all', (line) => {
     expect(line).toMatch(/--destination|--status failed/)
     expect(line).toMatch(/--id|--key|--limit all/)
   })
@@ -187,12 +187,12 @@ describe('--help', () => {
   })
 })
 
-it('--version prints a version number', async () => {
+it('outbox --version prints a version number', async () => {
   expect((await run(['--version'])).out).toMatch(/^\d+\.\d+\.\d+/)
 })
 
-describe('migrate --print', () => {
-  it('prints the script without any database', async () => {
+describe('outbox migrate --print', () => {
+  it('prints the migration SQL without a database connection', async () => {
     const { code, out } = await run(['migrate', '--print', '--schema', 'billing'], {})
 
     expect(out).toMatch(/^BEGIN;\n/)

@@ -9,25 +9,28 @@ import { TestClock } from '../../support/relay/test-clock.js'
 it.each([
   [300_000, 50_000],
   [5000, 5000],
-])('with a timeout of %i ms, verify waits %i ms for an unresponsive database', async (timeoutMs, durationMs) => {
-  const clock = new TestClock()
-  const unresponsiveDatabase: Partial<SqlDatabase> = {
-    serverVersion(options) {
-      clock.advance(options?.deadline?.remainingMs() ?? 0)
-      return Promise.reject(new Error('timed out'))
-    },
-  }
+])(
+  'with a timeout of %i ms, outbox verify fails its connection check after %i ms if the database hangs',
+  async (timeoutMs, durationMs) => {
+    const clock = new TestClock()
+    const unresponsiveDatabase: Partial<SqlDatabase> = {
+      serverVersion(options) {
+        clock.advance(options?.deadline?.remainingMs() ?? 0)
+        return Promise.reject(new Error('timed out'))
+      },
+    }
 
-  const { checks } = await verifyDatabase(unresponsiveDatabase as SqlDatabase, {
-    clock,
-    timeoutMs,
-    stop: new AbortController().signal,
-  })
+    const { checks } = await verifyDatabase(unresponsiveDatabase as SqlDatabase, {
+      clock,
+      timeoutMs,
+      stop: new AbortController().signal,
+    })
 
-  expect(checks[0]).toMatchObject({ name: 'connection', status: 'failed', durationMs })
-})
+    expect(checks[0]).toMatchObject({ name: 'connection', status: 'failed', durationMs })
+  },
+)
 
-it('verify reports a refused connection as a failed check, without the address', async () => {
+it('outbox verify reports a refused connection as a failed check, without the address', async () => {
   const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: 'postgres://alice@127.0.0.1:1/shop' } })
   expect(await runCli(['verify', '--json'], terminal)).toBe(1)
   expect(terminal.errText()).not.toContain('127.0.0.1')
@@ -48,7 +51,7 @@ it.each([
   ["Access denied for user 'alice'@'laptop.corp.example'", "Access denied for user 'alice'@'<host>'"],
   ['refused at https://vpce-1.corp.example (AWS_ENDPOINT_URL)', 'refused at <URL> (AWS_ENDPOINT_URL)'],
   ['rds-db:connect, $1::date at 12:30:45', 'rds-db:connect, $1::date at 12:30:45'],
-])('verify masks only host names, IP addresses and URLs in: %s', (text, masked) => {
+])('outbox verify masks any host names, IP addresses and URLs, but nothing else, in: %s', (text, masked) => {
   const url = 'postgres://alice@db.example.com:5432/shop'
 
   expect(maskAddresses(text, { databaseOptions: { kind: 'direct', url }, address: url })).toBe(masked)

@@ -72,8 +72,8 @@ describe('withWrappedMessages', () => {
 
   it.each([
     ['a log line', '10:00:00  delivered 3 events\n', { errWidth: 15 }],
-    ['progress', '\rreading the backlog ... 3 seconds', { errWidth: 15 }],
-    ['a redirected message', 'outbox: one two three\n', { outWidth: 15 }],
+    ['a progress line', '\rreading the backlog ... 3 seconds', { errWidth: 15 }],
+    ['a message if stderr is redirected', 'outbox: one two three\n', { outWidth: 15 }],
   ])('does not wrap %s', (_, text, widths) => {
     const terminal = { ...fakeTerminal(), ...widths }
 
@@ -84,7 +84,7 @@ describe('withWrappedMessages', () => {
 })
 
 it.each(['--help', 'list --help', 'replay --help', 'adopt --help'])(
-  'the output of %s fits in 80 columns, except for example commands',
+  'the output of outbox %s fits in 80 columns, except for example commands',
   async (line) => {
     const terminal = { ...fakeTerminal(), outWidth: 80 }
 

@@ -5,7 +5,7 @@ import { inGatedTransaction } from '../../../src/client/drivers/kysely-gate.js'
 import { createDriverInbox } from '../../../src/client/inbox/inbox.js'
 
 test.for(['before', 'after'])(
-  "the inbox holds a timed-out handler's connection until it returns if the driver throws %s ending the session",
+  'the inbox releases a connection only after its timed-out handler returns if the driver throws %s ending the session',
   async (when) => {
     vi.useFakeTimers()
     onTestFinished(() => void vi.useRealTimers())
@@ -41,7 +41,7 @@ test.each([
   [10_000, 'while waiting for the database'],
   [400, 'increase its timeout'],
 ])(
-  'if starting the transaction uses nearly all of the remaining %i ms, the inbox\'s error says "%s"',
+  'if a Lambda function has %i ms left and starting the transaction times out, the inbox\'s error says "%s"',
   async (remainingMs, expected) => {
     vi.useFakeTimers()
     onTestFinished(() => void vi.useRealTimers())

@@ -43,7 +43,7 @@ function captureError(attempt: () => unknown): Error {
 }
 
 describe.each(Object.entries(definitions))('an event defined with %s', (_validator, orderCreated) => {
-  it('is built from its payload and options', () => {
+  it("has the definition's type and version with the caller's payload and ordering key", () => {
     expect(orderCreated(order, { orderingKey: 'order-42' })).toEqual({
       eventType: 'OrderCreated',
       eventVersion: 2,
@@ -82,7 +82,7 @@ describe.each(Object.entries(definitions))('an event defined with %s', (_validat
   })
 })
 
-it('a payload is validated in its serialized form, where a date is a string', () => {
+it('defineEvent validates a payload in its serialized form, where a Date is a string', () => {
   const moved = { at: new Date('2026-11-29T10:00:00Z') }
 
   expect(captureError(() => defineEvent('Moved', { schema: z.object({ at: z.date() }) })(moved))).toMatchObject({
@@ -99,7 +99,7 @@ it.each([
       throw new Error('a bug')
     }),
   ],
-])('a schema whose refinement %s causes a configuration error', (_what, sku) => {
+])('building an event throws a Configuration error if a refinement in its Zod schema %s', (_what, sku) => {
   const error = captureError(() => defineEvent('OrderCreated', { schema: z.object({ sku }) })({ sku: 'x' }))
 
   expect(error).toMatchObject({ code: 'Configuration', setting: 'schema' })

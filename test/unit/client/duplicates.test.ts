@@ -10,7 +10,7 @@ function record(events: readonly NewEvent[], options: WriteOptions) {
   return recordTransaction({ query: vi.fn() }, (tx) => outbox.write(tx, events, options))
 }
 
-describe("write's onDuplicate option", () => {
+describe("outbox.write's onDuplicate option", () => {
   it('"throw" raises DuplicateEvent with the original event\'s ID if an earlier call used the idempotencyKey', async () => {
     let originalIds: readonly string[] = []
 
@@ -39,7 +39,7 @@ describe("write's onDuplicate option", () => {
   it.each([
     ['error', '"error"'],
     [true, 'a value of type boolean'],
-  ])('the invalid value %s is rejected', async (onDuplicate, description) => {
+  ])('the value "%s" is rejected with an error that lists the valid values', async (onDuplicate, description) => {
     const recording = record([keyed], { onDuplicate } as WriteOptions)
 
     await expect(recording).rejects.toThrow(`onDuplicate must be "skip" or "throw", not ${description}`)

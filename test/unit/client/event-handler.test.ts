@@ -39,7 +39,7 @@ describe('eventHandler', () => {
   })
 
   test.each([{ data: null }, { specversion: '1.0' }])(
-    'ignores an event that has %j if its type has no handler',
+    'ignores an event type that has no handler, even if the event has only an id, a type and %j',
     async (fields) => {
       await handle({ id: 'e1', type: 'Other', ...fields })
 
@@ -67,17 +67,20 @@ describe('a handler registered under an unsupported wildcard pattern', () => {
     ['order.*', 'orders', 0],
     ['order.v?', 'order.v10', 0],
     ['**', CANARY_EVENT_TYPE, 0],
-  ])('is never called (name: %j, event type: %j, reported errors: %i)', async (name, type, failures) => {
-    for (const handlers of [{ [name]: effect }, [defineEvent(name, { schema: z.unknown() }).handler(effect)]]) {
-      const errors: string[] = []
-      const handler = sqsHandler(inbox, handlers, (error) => errors.push(String(error)))
-      await handler([{ messageId: 'm', body: { ...event, type } }])
-      expect(errors).toEqual(
-        Array.from({ length: failures }, (): unknown => expect.stringContaining(`the "${name}" handler`)),
-      )
-    }
-    expect(effect).not.toHaveBeenCalled()
-  })
+  ])(
+    'the %j handler is not called for the event type %j, and sqsHandler reports %i error(s)',
+    async (name, type, failures) => {
+      for (const handlers of [{ [name]: effect }, [defineEvent(name, { schema: z.unknown() }).handler(effect)]]) {
+        const errors: string[] = []
+        const handler = sqsHandler(inbox, handlers, (error) => errors.push(String(error)))
+        await handler([{ messageId: 'm', body: { ...event, type } }])
+        expect(errors).toEqual(
+          Array.from({ length: failures }, (): unknown => expect.stringContaining(`the "${name}" handler`)),
+        )
+      }
+      expect(effect).not.toHaveBeenCalled()
+    },
+  )
 
   test.each(['*', 'OrderPlaced'])('is ignored if the %j handler matches the event', async (name) => {
     await eventHandler(inbox, { 'Order*': () => Promise.reject(new Error('wrong handler')), [name]: effect })(event)

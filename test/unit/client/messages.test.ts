@@ -12,7 +12,7 @@ const signedBytes = (text: string): number[] => [...Int8Array.from(bytes(text))]
 describe.each([
   ['a CloudEvent', JSON.stringify(cloudEvent), cloudEvent],
   ['a raw payload', JSON.stringify(data), { id, type, data }],
-])('%s', (_, text, expected) => {
+])('a message that contains %s', (_, text, expected) => {
   const value = bytes(text)
   const base64 = value.toString('base64')
   const labels = { eventId: id, eventType: type }
@@ -22,12 +22,13 @@ describe.each([
   it.each(
     Object.entries({
       KafkaJS: () => fromKafka({ value, headers: { eventId: bytes(id), eventType: [bytes('earlier'), bytes(type)] } }),
-      Platformatic: () =>
+      'the Platformatic Kafka client': () =>
         fromKafka({ value, headers: new Map(pairs.map(([name, label]) => [bytes(name), bytes(label)])) }),
-      'a string deserializer': () => fromKafka({ value: text, headers: new Map(pairs) }),
-      'a JSON deserializer': () => fromKafka({ value: JSON.parse(text), headers: new Map(pairs) }),
+      'a Kafka string deserializer': () => fromKafka({ value: text, headers: new Map(pairs) }),
+      'a Kafka JSON deserializer': () => fromKafka({ value: JSON.parse(text), headers: new Map(pairs) }),
       'node-rdkafka': () => fromKafka({ value, headers: [{ eventId: bytes(id) }, { eventType: bytes(type) }] }),
-      Debezium: () => fromKafka({ value, headers: { id: bytes(id), eventType: bytes(type), traceparent: null } }),
+      "a Debezium connector's Kafka record": () =>
+        fromKafka({ value, headers: { id: bytes(id), eventType: bytes(type), traceparent: null } }),
       'Lambda with Kafka': () =>
         fromKafka({
           value: base64,
@@ -42,10 +43,10 @@ describe.each([
             headers: { eventId: { bytes: signedBytes(id) }, eventType: { bytes: signedBytes(type) } },
           },
         }),
-      'a Node.js request': () => fromVerifiedWebhook(value, http),
-      'a Fetch request': () => fromVerifiedWebhook(text, new Headers(http)),
+      'a Node.js webhook request': () => fromVerifiedWebhook(value, http),
+      'a Fetch API webhook request': () => fromVerifiedWebhook(text, new Headers(http)),
     }),
-  )('is read from %s', (_client, read) => {
+  )('is parsed into an event if it comes from %s', (_client, read) => {
     expect(read()).toEqual(expected)
   })
 })
@@ -53,23 +54,26 @@ describe.each([
 it.each([
   ['invalid UTF-8', Buffer.from([0, 0xff, 0x80])],
   ['valid JSON', bytes('42')],
-])('a binary payload that is %s is read as bytes', (_, value) => {
-  const contentType = 'application/avro'
-  const labels = { eventId: id, eventType: type }
-  const events = [
-    fromKafka({ value, headers: { ...labels, 'content-type': bytes(contentType) } }),
-    fromAmqp({ data: value.toString('base64'), basicProperties: { headers: labels, contentType } }),
-    fromVerifiedWebhook(value, {
-      'webhook-id': id,
-      'outbox-event-type': encodeURIComponent(type),
-      'Content-Type': contentType,
-    }),
-  ]
+])(
+  'fromKafka, fromAmqp and fromVerifiedWebhook return an application/avro body as bytes even if it is %s',
+  (_, value) => {
+    const contentType = 'application/avro'
+    const labels = { eventId: id, eventType: type }
+    const events = [
+      fromKafka({ value, headers: { ...labels, 'content-type': bytes(contentType) } }),
+      fromAmqp({ data: value.toString('base64'), basicProperties: { headers: labels, contentType } }),
+      fromVerifiedWebhook(value, {
+        'webhook-id': id,
+        'outbox-event-type': encodeURIComponent(type),
+        'Content-Type': contentType,
+      }),
+    ]
 
-  expect(events).toEqual(Array(3).fill({ id, type, data: value }))
-})
+    expect(events).toEqual(Array(3).fill({ id, type, data: value }))
+  },
+)
 
-it('a CloudEvent is parsed regardless of its content type', () => {
+it('fromKafka parses a CloudEvent even if its content type is application/octet-stream', () => {
   const value = bytes(JSON.stringify(cloudEvent))
 
   expect(fromKafka({ value, headers: { 'content-type': 'application/octet-stream' } })).toEqual(cloudEvent)
@@ -87,14 +91,14 @@ it('fromVerifiedWebhook ignores the unsigned outbox-event-type header if the bod
 
 it.each(
   Object.entries({
-    "another producer's tombstone": () => fromKafka({ value: null, headers: { id, eventType: type } }),
-    'text that is not JSON': () => fromKafka({ value: 'private' }),
-    "another producer's message": () => fromAmqp({ content: bytes('{"private":1}'), properties: {} }),
+    "another producer's Kafka tombstone": () => fromKafka({ value: null, headers: { id, eventType: type } }),
+    'a Kafka record that is not JSON': () => fromKafka({ value: 'private' }),
+    "another producer's AMQP message": () => fromAmqp({ content: bytes('{"private":1}'), properties: {} }),
     'the null message that a canceled AMQP consumer receives': () => fromAmqp(null as never),
     'a webhook with a malformed event type header': () =>
       fromVerifiedWebhook('"private"', { 'webhook-id': id, 'outbox-event-type': '%' }),
   }),
-)('%s is rejected with an error that omits the message body', (_, read) => {
+)('parsing %s throws an InvalidEventError that contains no payload', (_, read) => {
   expect(read).toThrow(InvalidEventError)
   expect(read).not.toThrow('private')
 })

@@ -3,7 +3,7 @@ import { createInbox, createOutbox as forPrisma } from '../../../src/client/driv
 import { createOutbox } from '../../../src/client/drivers/sql.js'
 
 test.each([[undefined], [[]], [{ rows: [] }]])(
-  'write accepts a custom transaction object whose query method returns %o',
+  'outbox.write accepts a custom transaction object whose query method returns %o',
   async (result) => {
     const sent: string[] = []
     const query = (sql: string) => {
@@ -24,7 +24,7 @@ test('the inbox accepts a Prisma client that is a function, such as a deep mock'
   await expect(handling).rejects.toThrow('it has begun')
 })
 
-test('the writer rejects a Prisma client as a transaction, even behind a function proxy', async () => {
+test('outbox.write rejects a Prisma client passed as the transaction, even if it is a Proxy around a function', async () => {
   const client = { $connect: () => undefined, $queryRaw: () => Promise.reject(new Error('a statement was sent')) }
   const lazy = new Proxy(() => undefined, { get: (_, name): unknown => Reflect.get(client, name) })
 

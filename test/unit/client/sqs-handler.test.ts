@@ -142,7 +142,7 @@ describe('consumer logging', () => {
       'Error E1 (',
     ],
     ['an error with a circular cause', circular, 'Error, caused by Error'],
-  ] as const)('includes the error codes but not the message of %s', async ([, error, expected]) => {
+  ] as const)('includes the name or code, but no sensitive message text, of %s', async ([, error, expected]) => {
     await sqsHandler(inbox, { A: () => Promise.reject(error) })([buildTypedMessage('a', 'A')])
 
     expect(lines).toEqual([expect.stringContaining(expected)])
@@ -163,12 +163,15 @@ describe('consumer logging', () => {
     ['a status getter that throws', withThrowingGetter('status'), 'PaymentError (its message'],
     ['a code getter that throws', withThrowingGetter('code'), 'PaymentError (its properties'],
     ['a name getter', new DOMException('secret', 'TimeoutError'), 'TimeoutError 23 ('],
-  ])('identifies an error with %s and omits its message', async (_, error, expected) => {
-    await sqsHandler(inbox, { A: () => Promise.reject(error) })([message('a')])
+  ])(
+    "includes the error's name and any valid HTTP status, but not its message, if the error has %s",
+    async (_, error, expected) => {
+      await sqsHandler(inbox, { A: () => Promise.reject(error) })([message('a')])
 
-    expect(lines).toEqual([expect.stringContaining(`redelivered: ${expected}`)])
-    expect(lines[0]).not.toContain('secret')
-  })
+      expect(lines).toEqual([expect.stringContaining(`redelivered: ${expected}`)])
+      expect(lines[0]).not.toContain('secret')
+    },
+  )
 
   test('records a failure that sqsRecordHandler rethrows', async () => {
     const error = paymentError({ status: 402 })
@@ -262,24 +265,27 @@ describe('consumer logging', () => {
       (record: object) => [record],
     ],
     ['sqsRecordHandler', () => sqsRecordHandler(inbox, handlers), (record: object) => record],
-  ])('reports the first non-canary event of each type that %s has no handler for', async (_, create, toInput) => {
-    const handle = create()
+  ])(
+    '%s logs the first dropped event of each type that has no handler, except for canary events',
+    async (_, create, toInput) => {
+      const handle = create()
 
-    for (const record of [
-      buildTypedMessage('b1', 'B'),
-      buildTypedMessage('k', CANARY_EVENT_TYPE),
-      buildTypedMessage('b2', 'B'),
-      buildTypedMessage('c1', 'C'),
-      message('x'),
-    ]) {
-      await handle(toInput(record) as never)
-    }
+      for (const record of [
+        buildTypedMessage('b1', 'B'),
+        buildTypedMessage('k', CANARY_EVENT_TYPE),
+        buildTypedMessage('b2', 'B'),
+        buildTypedMessage('c1', 'C'),
+        message('x'),
+      ]) {
+        await handle(toInput(record) as never)
+      }
 
-    expect(lines).toEqual([
-      expect.stringMatching(/^Event b1 \(B\) was dropped because its type has no handler/),
-      expect.stringMatching(/^Event c1 \(C\) was dropped/),
-    ])
-  })
+      expect(lines).toEqual([
+        expect.stringMatching(/^Event b1 \(B\) was dropped because its type has no handler/),
+        expect.stringMatching(/^Event c1 \(C\) was dropped/),
+      ])
+    },
+  )
 })
 
 describe('the Lambda deadline', () => {

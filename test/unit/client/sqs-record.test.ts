@@ -108,7 +108,7 @@ describe('a raw event with a non-UUID ID, which MySQL allows', () => {
     expect(fromBus('01ARZ3NDEKTSV4RRFFQ69G5FAV').id).toBe('01ARZ3NDEKTSV4RRFFQ69G5FAV')
   })
 
-  it('is read using its message attributes', () => {
+  it('is read from SQS if the ID is in the eventId message attribute', () => {
     const messageAttributes = { eventId: { stringValue: 'order-7' }, eventType: { stringValue: 'A' } }
 
     expect(fromSqs({ messageId: 'm1', body: '{}', messageAttributes })).toEqual({ id: 'order-7', type: 'A', data: {} })

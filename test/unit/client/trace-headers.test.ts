@@ -30,7 +30,7 @@ async function writeEvent(headers?: NewEvent['headers'], outbox = createOutbox()
   return stored === undefined ? undefined : JSON.parse(stored)
 }
 
-it('the writer adds no trace headers without an SDK, without a span or while tracing is suppressed', async () => {
+it('the writer adds no trace headers without an OpenTelemetry SDK, without a span or while tracing is suppressed', async () => {
   expect(await writeEvent()).toBeUndefined()
 
   registerSdk()
@@ -51,7 +51,7 @@ it('the writer adds the active trace context without its baggage', async () => {
   })
 })
 
-it('the writer adds a trace context that is not sampled', async () => {
+it('the writer adds a traceparent header even if the active span is not sampled', async () => {
   registerSdk()
 
   expect(await withSpan({ ...active, traceFlags: 0 }, writeEvent)).toEqual({

@@ -19,8 +19,8 @@ const renamed = user.transform(({ id }) => ({ userId: id }))
 test.each([
   ['zod', user, row, 'payload.passwordHash'],
   ['valibot', v.object({ id: v.string() }), row, 'payload.passwordHash'],
-  ['a read-only object', user.readonly(), row, 'payload.passwordHash'],
-  ['a transformation', renamed, row, 'payload.passwordHash'],
+  ['a readonly schema', user.readonly(), row, 'payload.passwordHash'],
+  ['a schema with a transform', renamed, row, 'payload.passwordHash'],
   [
     'a list',
     z.object({ users: z.array(user) }),
@@ -44,11 +44,11 @@ test.each([
   ['a field that a transformation renames', renamed, { id: 'u1' }],
   ['an undefined field', user, { id: 'u1', more: undefined }],
   ['a schema that allows any field', user.loose(), row],
-  ['a field of any shape', z.object({ row: z.unknown() }), { row }],
+  ['an object in a z.unknown() field', z.object({ row: z.unknown() }), { row }],
   ['an ArkType schema that keeps every field', type({ id: 'string' }), row],
   ['a binary payload', z.instanceof(Uint8Array), new Uint8Array(2)],
   ['a validator that clones its input', z.preprocess((value) => structuredClone(value), renamed), { id: 'u1' }],
-])('%s causes no warning about undeclared fields', (_, schema, payload) => {
+])('defineEvent does not warn about undeclared fields for %s', (_, schema, payload) => {
   define(schema)(payload)
 
   expect(warnings).toEqual([])
@@ -58,7 +58,7 @@ test.each([
   [99, 1],
   [100, 0],
 ])(
-  'only the first 100 payloads are checked for undeclared fields (earlier payloads: %i, warnings: %i)',
+  'defineEvent checks only the first 100 payloads, so an undeclared field after %i payloads causes %i warning(s)',
   (payloads, expected) => {
     const registered = define(user)
 

@@ -5,7 +5,7 @@ import { upgradeLocalConfig } from '../../../src/compat/local-config.js'
 const buildCatchAllRoute = (to: string): object => ({ eventType: '*', to })
 const orders = { eventType: 'Order*', to: 'queue' }
 
-describe('a legacy configuration (commit 6b76a10)', () => {
+describe('a configuration from release 6b76a10', () => {
   it.each([
     ['a default destination', { routes: [orders], default: 'bus' }, { routes: [orders, buildCatchAllRoute('bus')] }],
     [

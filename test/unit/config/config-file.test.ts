@@ -70,7 +70,7 @@ describe('loading a configuration file', () => {
     ['deep nesting', '['.repeat(100_000), ':1:33: the file is nested deeper than the limit of 32 levels'],
     ['too many values', `[${'1,'.repeat(60_000)}]`, ':1:100000: the file exceeds the limit of 50000 values'],
     ['too many bytes', ' '.repeat(1024 * 1024 + 1), ': the file is larger than the limit of 1 MiB'],
-  ])("fails with the error's location if the file has %s", (_, contents, message) => {
+  ])('fails with an error that names the file and the problem if the file has %s', (_, contents, message) => {
     expect(() => read(contents)).toThrow(file + message)
   })
 
@@ -96,7 +96,7 @@ describe('loading a configuration file', () => {
   })
 
   it.each(['${STAGE}', 'token-private/${STAGE}/events', '${STAGE:-private}', '${STAGE?}'])(
-    'warns about the placeholder in %s without quoting or changing the value',
+    'warns that the placeholder in %s is not expanded, without printing the rest of the value',
     (eventType) => {
       const routes = [{ eventType, to: 'bus' }]
       const { config, warnings } = read(JSON.stringify({ routes }, null, 2))

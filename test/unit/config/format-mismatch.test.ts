@@ -12,8 +12,8 @@ test.each<[string, number, Destination, Destination, string[]]>([
   ['the same queue and a different format', 1, raw, queue, ['first']],
   ['the same queue and format', 0, raw, raw, ['first']],
   ['the default format specified explicitly', 0, queue, { ...queue, format: 'cloudevents' }, ['first']],
-  ['a different format and a route to it', 0, raw, queue, ['first', 'second']],
-  ['another queue', 0, raw, { ...queue, queueUrl: `${queue.queueUrl}-2` }, ['first']],
+  ['the same queue, a different format and an explicit route', 0, raw, queue, ['first', 'second']],
+  ['a different queue and format', 0, raw, { ...queue, queueUrl: `${queue.queueUrl}-2` }, ['first']],
   ['the same webhook and a different format', 1, hook, { ...hook, format: 'binary' }, ['first']],
   ["another path on a webhook's host", 0, hook, { ...hook, url: `${hook.url}/b`, format: 'raw' }, ['first']],
 ])('a second destination with %s causes %i format mismatch warning(s)', (_, warnings, first, second, to) => {

@@ -135,7 +135,7 @@ describe("a destination's message options", () => {
       'headers.a must be one of {"header": "<name>"}',
     ],
     [
-      'contentType in the default format',
+      'contentType unless format is "binary" or "raw"',
       'webhook',
       { contentType: 'application/avro' },
       'contentType must be omitted unless format is "binary" or "raw"',
@@ -150,7 +150,7 @@ describe("a destination's message options", () => {
     ['a comma in a header name', 'debezium', mapHeaders('a,b'), 'must not contain ","'],
     ['the reserved CC header', 'rabbitmq', mapHeaders('CC'), 'must not be reserved by RabbitMQ'],
     ['an eventId header', 'kafka', mapHeaders('eventId'), 'which the relay sets itself unless ownHeaders is false'],
-  ] as const)('validation rejects %s for type %s', (_, kind, options, message) => {
+  ] as const)('validation rejects %s (destination type: %s)', (_, kind, options, message) => {
     expect(() => parse(kind, options)).toThrow(message)
   })
 
@@ -210,7 +210,7 @@ describe('a destination name with a period', () => {
     )
   })
 
-  it('does not prevent locating an error in the file', () => {
+  it('is mapped to the correct position in the configuration file for error messages', () => {
     const text = '{"destinations": {"a.b": {"url": 1}, "a": {"url": 2}}}'
     const document = new ConfigDocument('outbox.json', { text, hasInvalidBytes: false })
 

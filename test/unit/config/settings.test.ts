@@ -108,7 +108,7 @@ describe('routing', () => {
     )
   })
 
-  it('rejects a route that can never match', () => {
+  it('rejects a route that follows a catch-all route', () => {
     expect(() => routing(['bus', 'orders'], [{ eventType: '*', to: 'bus' }, route])).toThrow(
       'routes[1] can never match because routes[0] matches all events ("*"). Move the catch-all route to the end',
     )

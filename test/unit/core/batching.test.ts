@@ -7,12 +7,12 @@ function fits(...sizes: readonly number[]): boolean[] {
   return sizes.map((bytes) => batch.add(outboundEvent(), { eventId: '', bytes, entry: null }))
 }
 
-describe('a batch', () => {
-  it("respects the request's entry limit", () => {
+describe('a batch of messages for one publish request', () => {
+  it('accepts no more than maxEntries messages', () => {
     expect(fits(1, 1, 1, 1)).toEqual([true, true, true, false])
   })
 
-  it("respects the request's byte limit", () => {
+  it('does not accept a message that would take its total size over maxBytes', () => {
     expect(fits(60, 40, 1)).toEqual([true, true, false])
   })
 

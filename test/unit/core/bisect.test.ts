@@ -74,7 +74,7 @@ describe('publishBisecting', () => {
     expect(results.map(({ kind }) => kind)).toEqual(['accepted', 'accepted', 'unsent', 'unsent'])
   })
 
-  it('counts an entry that the response omits as missing', async () => {
+  it('returns the result "missing" for a message that the destination\'s response omits', async () => {
     const service = createPublisher(() => acceptAll(['a']))
 
     const results = await publishBisecting(service, buildMessages('a', 'b'))
