@@ -52,11 +52,14 @@ async function consume(driver: Driver, { batchSize = 1, receiveCount = '1' } = {
 }
 
 describe('a service', () => {
-  it.each([1, 10])('makes the documented number of Data API calls to write a batch of %i', async (length) => {
-    const calls = await countWarmCalls(() => write(Array.from({ length }, () => EVENT)))
+  it.each([1, 10])(
+    'makes the documented number of Data API calls to write events with a batch size of %i',
+    async (length) => {
+      const calls = await countWarmCalls(() => write(Array.from({ length }, () => EVENT)))
 
-    expect(calls).toBe(getPublishedFigure('Calls per write transaction'))
-  })
+      expect(calls).toBe(getPublishedFigure('Calls per write transaction'))
+    },
+  )
 
   it('makes the documented number of Data API calls with a new idempotency key', async () => {
     const calls = await countWarmCalls(() => write([{ ...EVENT, idempotencyKey: randomUUID() }]))

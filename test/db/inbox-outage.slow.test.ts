@@ -180,14 +180,17 @@ describe('a consumer whose pooled connection stops responding', () => {
     smallestPools.push(['postgres.js', 2])
   }
 
-  test.each(smallestPools)('handles later events with %s and a pool size of %i', async (library, poolSize) => {
-    const inbox = await setUp(library, poolSize)
+  test.each(smallestPools)(
+    'times out once and then handles the next event, using %s with a pool size of %i',
+    async (library, poolSize) => {
+      const inbox = await setUp(library, poolSize)
 
-    proxy.hang('open')
-    await expect(timeOut(inbox, succeed)).rejects.toThrow(BLAMES_DATABASE)
+      proxy.hang('open')
+      await expect(timeOut(inbox, succeed)).rejects.toThrow(BLAMES_DATABASE)
 
-    expect(await unlessHanging(inbox.handle(crypto.randomUUID(), succeed))).toMatchObject({ handled: true })
-  })
+      expect(await unlessHanging(inbox.handle(crypto.randomUUID(), succeed))).toMatchObject({ handled: true })
+    },
+  )
 
   test.each(['the driver', 'Drizzle'])(
     'reports a timeout on each invocation with %s if new connections hang too',

@@ -168,7 +168,7 @@ describe('an inbox with a Lambda deadline', () => {
     effect.mockClear()
   })
 
-  test('skips a redelivered event whose first commit finished after the deadline', async () => {
+  test('skips a redelivered event if its first delivery committed after the deadline', async () => {
     const { context, expire } = invocation()
     const returned = gate()
     api.inject({

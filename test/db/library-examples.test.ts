@@ -51,7 +51,7 @@ test('a warm writer and inbox make only the necessary Data API calls', async () 
 })
 
 test.runIf(!isMysql).for(drivers)(
-  "an inbox handler can switch to a role that can't read the inbox, with $name",
+  "an inbox handler's changes commit even if it switches to a role that can't read the inbox, with $name",
   async (driver) => {
     const id = ++lastId
     const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
@@ -113,7 +113,7 @@ test.for([
 )
 
 test.for(['P0001', '45000'])(
-  "a custom error message with SQLSTATE %s is redacted only in a consumer's log",
+  "the message of a procedure's SQLSTATE %s error is kept in the thrown error but redacted for logging",
   async (state) => {
     const [name, text] = [`refuse_${state}`, "'order value ''900'' is refused: CREDIT_LIMIT'"]
     const body = isMysql

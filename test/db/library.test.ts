@@ -19,21 +19,25 @@ for (const [index, driver] of drivers.entries()) {
   const numRuns = Math.ceil(planCount * driver.share)
   const timeout = shrinkMs + 30_000 + numRuns * 1_000
 
-  test(`generated transactions satisfy every rule with ${driver.name} (OUTBOX_SEED=${seed})`, { timeout }, async () => {
-    let shrinkUntilMs = Infinity
-    const property = fc.asyncProperty(plans, async (plan) => {
-      if (Date.now() > shrinkUntilMs) {
-        return
-      }
-      const calls = await play(database, driver, plan)
-      const violations = brokenRules(calls)
-      if (violations.length > 0) {
-        shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
-      }
+  test(
+    `random transactions satisfy the writer's and inbox's invariants with ${driver.name} (OUTBOX_SEED=${seed})`,
+    { timeout },
+    async () => {
+      let shrinkUntilMs = Infinity
+      const property = fc.asyncProperty(plans, async (plan) => {
+        if (Date.now() > shrinkUntilMs) {
+          return
+        }
+        const calls = await play(database, driver, plan)
+        const violations = brokenRules(calls)
+        if (violations.length > 0) {
+          shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
+        }
 
-      expect(violations, calls.map(describeCall).join('\n')).toEqual([])
-    })
-    // Each driver gets different plans.
-    await fc.assert(property, { seed: seed + index, numRuns, plugins: [fc.unbiased()], includeErrorInReport: true })
-  })
+        expect(violations, calls.map(describeCall).join('\n')).toEqual([])
+      })
+      // Each driver gets different plans.
+      await fc.assert(property, { seed: seed + index, numRuns, plugins: [fc.unbiased()], includeErrorInReport: true })
+    },
+  )
 }

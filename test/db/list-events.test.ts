@@ -106,7 +106,7 @@ describe('when most deliveries had an error and were replayed', () => {
     ['a common event type in a short time range', [], { eventType: 'New', untilMs: 1 }],
     ['a rare type at a busy destination', [], { eventType: 'Rare', destination: 'q' }],
     ['a rare type in a backlog', [], { status: 'pending', eventType: 'Rare' }],
-  ])('a search for %s returns the matches without scanning a whole index', async (_, orders, filter) => {
+  ])('a search for %s returns the correct result without scanning a whole index', async (_, orders, filter) => {
     const search = { status: 'delivered', ...filter, order: 'oldest', limit: 20 } as const
     const { result, entries } = await measure(() => listEvents(executor, 'outbox', search))
 

@@ -76,7 +76,7 @@ test.for([
   ['the effect', { match: 'INTO effects' }],
   ['the commit', { operation: 'CommitTransaction' }],
 ] as const)(
-  "the guide's plain SQL consumer handles an event once if the Data API response for %s is lost",
+  "the guide's plain SQL consumer applies an event's effect once if a Data API response is lost (call: %s)",
   async ([id, call]) => {
     api.inject({ ...call, fault: { kind: 'drop-reply' } })
     expect((await deliver(id)) || (await deliver(id))).toBe(true)

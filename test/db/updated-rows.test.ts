@@ -21,16 +21,20 @@ const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
 const numRuns = Number(process.env['OUTBOX_LIBRARY_PLANS'] ?? 300)
 const timeout = 120_000 + numRuns * 200
 
-test(`updatedRows is the number of rows that a statement has changed (OUTBOX_SEED=${seed})`, { timeout }, async () => {
-  const property = fc.asyncProperty(statements(dialect), async (statement) => {
-    await query(`DELETE FROM ${items}`)
-    await query(`INSERT INTO ${items} (id) VALUES (1), (2)`)
+test(
+  `updatedRows equals the number of rows that a random Data API statement changed (OUTBOX_SEED=${seed})`,
+  { timeout },
+  async () => {
+    const property = fc.asyncProperty(statements(dialect), async (statement) => {
+      await query(`DELETE FROM ${items}`)
+      await query(`INSERT INTO ${items} (id) VALUES (1), (2)`)
 
-    const { updatedRows } = await database.execute({ ...statement, repeatable: false })
+      const { updatedRows } = await database.execute({ ...statement, repeatable: false })
 
-    const written = (await query(`SELECT id FROM ${items} WHERE is_changed = 1`)).length
-    const deleted = 2 - (await query(`SELECT id FROM ${items} WHERE id <= 2`)).length
-    expect(updatedRows).toBe(written + deleted)
-  })
-  await fc.assert(property, { seed, numRuns })
-})
+      const written = (await query(`SELECT id FROM ${items} WHERE is_changed = 1`)).length
+      const deleted = 2 - (await query(`SELECT id FROM ${items} WHERE id <= 2`)).length
+      expect(updatedRows).toBe(written + deleted)
+    })
+    await fc.assert(property, { seed, numRuns })
+  },
+)

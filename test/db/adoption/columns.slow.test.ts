@@ -6,7 +6,7 @@ const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig
 const insert = `INSERT INTO box (event_type, payload) VALUES ('A', '{}')`
 
-it('adopt forwards rows whose column names begin with outbox_', async () => {
+it('outbox adopt forwards rows whose column names begin with outbox_', async () => {
   const columns = 'outbox_id, outbox_payload, outbox_key, outbox_position, outbox_reason'
   await rig.createTable(`${columns.replaceAll(',', ' text,')} text, sent boolean`)
   const write = (id: number) => admin.query(`INSERT INTO box (${columns}) VALUES ('${id}', '[${id}]', 'k', 'p', 'A')`)
@@ -28,7 +28,7 @@ it.each([
   ['bit(1)', "b'0'", "b'1'"],
   ['bit(8)', "b'00110001'", "b'11111111'"],
   [on('real', 'float'), '0.1', '1.2345678'],
-])('adopt backfills and marks rows if the primary key includes a %s column', async (type, first, second) => {
+])('outbox adopt backfills and marks rows if the primary key includes a %s column', async (type, first, second) => {
   await admin.query(
     `CREATE TABLE box (n int, part ${type}, event_type text, payload text, sent boolean, PRIMARY KEY (n, part))`,
   )
@@ -44,7 +44,7 @@ it.each([
 })
 
 it.runIf(isMysql).each(['direct', 'data-api'] as const)(
-  'adopt forwards valid rows if --map and --pending use deprecated MySQL syntax (%s)',
+  'outbox adopt forwards valid rows if --map and --pending use deprecated MySQL syntax (%s connection)',
   async (through) => {
     await admin.query(`CREATE TABLE box (id varchar(9) PRIMARY KEY, event_type text, payload text, v text, state varchar(9))
     CHARACTER SET utf8mb3`)
@@ -63,7 +63,7 @@ it.runIf(isMysql).each(['direct', 'data-api'] as const)(
   },
 )
 
-it.runIf(isMysql)('adopt --mark sets a column whose default is the zero date', async () => {
+it.runIf(isMysql)('outbox adopt --mark sets a column whose default is the zero date', async () => {
   await admin.query("SET sql_mode = ''")
   onTestFinished(async () => {
     await admin.query('SET sql_mode = DEFAULT')
@@ -78,7 +78,7 @@ it.runIf(isMysql)('adopt --mark sets a column whose default is the zero date', a
   expect(await admin.query('SELECT id FROM box WHERE sent_at = 0')).toEqual([])
 })
 
-it.runIf(isMysql)('adopt validates --mark if sql_require_primary_key is on', async () => {
+it.runIf(isMysql)('outbox adopt validates --mark if sql_require_primary_key is on', async () => {
   await admin.query('SET GLOBAL sql_require_primary_key = ON')
   onTestFinished(async () => {
     await admin.query('SET GLOBAL sql_require_primary_key = DEFAULT')
@@ -90,7 +90,7 @@ it.runIf(isMysql)('adopt validates --mark if sql_require_primary_key is on', asy
   expect(await adopt('sent = true')).toMatchObject({ code: 0 })
 })
 
-it('the documented --map expressions convert a binary UUID and an empty payload', async () => {
+it('the documented outbox adopt --map expressions convert a binary UUID to text and an empty payload to null', async () => {
   const uuid = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c00'
   const bytes = Buffer.from(uuid.replaceAll('-', ''), 'hex')
   await admin.query(
@@ -108,7 +108,7 @@ it('the documented --map expressions convert a binary UUID and an empty payload'
 })
 
 it.skipIf(isMysql)(
-  'adopt suggests a working --map expression if the payload is a virtual generated column',
+  'outbox adopt suggests a working --map expression if the payload is a virtual generated column',
   async ({ skip }) => {
     const [server] = await admin.query("SELECT current_setting('server_version_num') AS version")
     skip(Number(server?.['version']) < 180_000)
@@ -122,18 +122,21 @@ it.skipIf(isMysql)(
   },
 )
 
-it.skipIf(isMysql)('a payload is forwarded as base64 if its column type is a nested bytea domain', async () => {
-  await admin.script('CREATE DOMAIN bytes AS bytea; CREATE DOMAIN avro AS bytes')
-  await rig.createTable('event_type text, payload avro')
+it.skipIf(isMysql)(
+  "an adopted table's payload is forwarded as base64 if its column type is a nested bytea domain",
+  async () => {
+    await admin.script('CREATE DOMAIN bytes AS bytea; CREATE DOMAIN avro AS bytes')
+    await rig.createTable('event_type text, payload avro')
 
-  await rig.adopt()
-  await admin.query(insert)
+    await rig.adopt()
+    await admin.query(insert)
 
-  expect(await rig.events()).toMatchObject([{ payload: '{"base64":"e30="}' }])
-})
+    expect(await rig.events()).toMatchObject([{ payload: '{"base64":"e30="}' }])
+  },
+)
 
 it.skipIf(isMysql)(
-  '--map and --mark preserve float precision and backslashes regardless of session settings',
+  'outbox adopt --map and --mark preserve float precision and backslashes regardless of session settings',
   async () => {
     await admin.query(`ALTER DATABASE ${rig.databaseName} SET extra_float_digits = 0`)
     onTestFinished(async () => {

@@ -65,7 +65,7 @@ it.each<[string, string, string[], 'mapped' | 'not mapped', string | null]>([
   ['available_at', `${time} DEFAULT '9999-12-31'`, [], 'not mapped', 'would never be sent'],
   ['created_at', instant, ["'2037-01-01'"], 'mapped', 'is in the future'],
 ])(
-  'without --map, the %s column with definition "%s" and values %j is %s',
+  'in outbox adopt, the %s column with definition "%s" and values %j is %s by default',
   async (field, definition, values, outcome, warning) => {
     await createTable(field, definition, values)
     const { fields, warnings } = await plan()
@@ -85,15 +85,18 @@ it.each([
   ['aggregate_id', bytes, uuidBytes, 'ffffffff-ffff-ffff-ffff-ffffffffffff'],
   ['payload', 'text', "'<a/>'", '{"base64":"PGEvPg=="}'],
   ['payload', on('bytea', 'BLOB'), "'[1]'", '[1]'],
-])('adopt suggests a working --map conversion if the %s column has type %s', async (field, type, value, converted) => {
-  await createTable(field, type, [value])
-  const map = [extractConversion((await plan()).warnings[0])]
+])(
+  'outbox adopt suggests a working --map conversion if the %s column has type %s',
+  async (field, type, value, converted) => {
+    await createTable(field, type, [value])
+    const map = [extractConversion((await plan()).warnings[0])]
 
-  expect((await plan(...map)).warnings).toEqual([])
-  expect((await rig.dryRun({ map })).example).toMatchObject({ [field]: converted })
-})
+    expect((await plan(...map)).warnings).toEqual([])
+    expect((await rig.dryRun({ map })).example).toMatchObject({ [field]: converted })
+  },
+)
 
-it("adopt suggests a conversion for a timestamp without a time zone if the database doesn't use UTC", async () => {
+it("outbox adopt suggests a conversion for a timestamp without a time zone if the database doesn't use UTC", async () => {
   await createTable('available_at', time, ["'2020-01-01 08:00:00'"])
   const zone = on('Etc/GMT-8', '+08:00')
   const inZone = (name: string) => ({ ...context, engine: { ...context.engine, timeZone: `'${name}'` } })
@@ -104,14 +107,14 @@ it("adopt suggests a conversion for a timestamp without a time zone if the datab
   expect(example).toMatchObject({ available_at: like(/^2020-01-01.00:00:00/) })
 })
 
-it('adopt warns about mostly empty payloads even if --map specifies the column', async () => {
+it('outbox adopt warns about mostly empty payloads even if --map specifies the column', async () => {
   await createTable('operations', 'text', ["'[]'", "'[]'", "'[1]'"])
   expect((await plan('payload=operations')).warnings).toEqual([
     like('empty in 2 of 3 rows checked. Only inserts are forwarded'),
   ])
 })
 
-it("adopt keeps the saved mapping when it's rerun after the columns and data have changed", async () => {
+it("outbox adopt keeps the saved mapping when it's rerun after the columns and data have changed", async () => {
   await createTable('id', 'varchar(9), idempotency_key varchar(9)', ["''"])
   // Earlier releases saved the same definition for an automatically mapped column.
   await rig.adopt({ map: ['idempotency_key=idempotency_key'] })
@@ -133,7 +136,7 @@ it.skipIf(rig.isMysql).each([
   ['idempotency_key IS NOT NULL', true],
   ['tenant IS NULL', false],
 ])(
-  "a partial unique index's condition determines whether adopt maps idempotency_key (WHERE %s, mapped: %s)",
+  'outbox adopt maps idempotency_key only if its partial unique index covers every key (WHERE %s, mapped: %s)',
   async (condition, isMapped) => {
     await createTable('idempotency_key', 'text')
     await admin.query(`CREATE UNIQUE INDEX ON box (idempotency_key) WHERE ${condition}`)
@@ -142,7 +145,7 @@ it.skipIf(rig.isMysql).each([
 )
 
 it.skipIf(rig.isMysql)(
-  "adopt suggests BYPASSRLS instead of a GRANT if row-level security hides rows from the table's owner",
+  "outbox adopt suggests BYPASSRLS instead of a GRANT if row-level security hides rows from the table's owner",
   async () => {
     await createTable('sent', 'boolean')
     await admin.script(`ALTER TABLE box OWNER TO ${rig.user}, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
@@ -153,7 +156,7 @@ it.skipIf(rig.isMysql)(
   },
 )
 
-it('adopt --table accepts a table name that contains a period', async () => {
+it('outbox adopt --table accepts a table name that contains a period', async () => {
   const name = context.engine.quoteName('cap.published')
   await admin.query(`CREATE TABLE ${name} (id int PRIMARY KEY, event_type text, payload text)`)
   onTestFinished(() => admin.query(`DROP TABLE IF EXISTS ${name}`).then(() => undefined))

@@ -230,7 +230,7 @@ function expectedOutcome(scenario: Case, pending: readonly Row[], added: readonl
 }
 
 it(
-  `adopt forwards random rows as the model predicts without failing an INSERT (OUTBOX_SEED=${seed})`,
+  `outbox adopt forwards random rows as the model predicts without failing an INSERT (OUTBOX_SEED=${seed})`,
   { timeout: 120_000 + tableCount * 10_000 },
   async () => {
     const service = await rig.service()

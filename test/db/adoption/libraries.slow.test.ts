@@ -8,7 +8,7 @@ const adopt = (...args: string[]) => rig.cli(['adopt', '--table', 'box', ...args
 const insert = `INSERT INTO box (event_type, payload) VALUES ('A', '{}')`
 
 it.skipIf(isMysql)(
-  "adopt suggests a --map expression that sends a Hibernate large object's content instead of its OID",
+  "outbox adopt suggests a --map expression that sends a Hibernate large object's content instead of its OID",
   async () => {
     await rig.createTable('event_type text, payload oid')
     const { code, err } = await adopt()
@@ -20,7 +20,7 @@ it.skipIf(isMysql)(
   },
 )
 
-it("a headers column containing PHP's empty array is forwarded as empty headers", async () => {
+it("an adopted table's headers column is treated as empty if it contains [], PHP's empty array", async () => {
   await rig.createTable('event_type text, payload json, headers json')
   const write = (headers: string) =>
     admin.query(`INSERT INTO box (event_type, payload, headers) VALUES ('A', '[]', '${headers}')`)
@@ -34,13 +34,13 @@ it("a headers column containing PHP's empty array is forwarded as empty headers"
   expect(await rig.refused()).toMatchObject([{ source_id: '3' }])
 })
 
-it("adopt suggests --map options for a Watermill table's UUID, metadata and missing event type", async () => {
+it("outbox adopt suggests --map options for the ID, headers and event type of the Watermill library's table", async () => {
   await admin.query('CREATE TABLE box (position int PRIMARY KEY, uuid varchar(36), payload json, metadata json)')
   expect((await adopt()).err).toContain(`A constant needs SQL quotes: --map "event_type='Name'"`)
   expect((await adopt('--map', "event_type='Name'", '--dry-run')).out).toContain('--map id=uuid --map headers=metadata')
 })
 
-it('adopt installs nothing if --mark fails for one of the pending rows', async () => {
+it('outbox adopt installs nothing if --mark fails for one of the pending rows', async () => {
   await rig.createTable(
     `event_type text, payload text, k varchar(9), sent boolean DEFAULT false, CHECK (NOT sent OR k <> 'bad')`,
   )
@@ -55,7 +55,7 @@ it('adopt installs nothing if --mark fails for one of the pending rows', async (
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
-it.runIf(isMysql)('doctor reports a trigger whose definer was dropped until adopt is rerun', async () => {
+it.runIf(isMysql)('outbox doctor reports a trigger whose definer was dropped until adopt is rerun', async () => {
   await rig.createTable()
   const definer = `${rig.user}_admin`
   await admin.query(`CREATE USER ${definer} IDENTIFIED BY 'any'`)
@@ -72,7 +72,7 @@ it.runIf(isMysql)('doctor reports a trigger whose definer was dropped until adop
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })
 
-it('doctor reports a forwarding trigger copied to another table until adopt removes the copy', async () => {
+it('outbox doctor reports a forwarding trigger copied to another table until adopt removes the copy', async () => {
   await rig.createTable()
   await rig.adopt()
 

@@ -10,7 +10,7 @@ const pendingRows = Number(process.env.OUTBOX_TEST_PENDING_ROWS ?? 2000)
 const WRITERS = 4
 
 it(
-  'adopt backfills every row once and in order without failing concurrent INSERTs',
+  'outbox adopt backfills every row once and in order without failing concurrent INSERTs',
   { timeout: 3_600_000 },
   async () => {
     await rig.createTable()

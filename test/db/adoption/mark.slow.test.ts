@@ -33,7 +33,7 @@ async function createStates(): Promise<void> {
   await admin.query(`INSERT INTO states VALUES ('new', 'a', 'new'), ('sent', 'a', 'sent'), (NULL, 'b', 'new')`)
 }
 
-it('a new row is forwarded but left unchanged if --mark would violate a CHECK constraint', async () => {
+it('a new row is forwarded but left unchanged if outbox adopt --mark would violate a CHECK constraint', async () => {
   await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new', tries int DEFAULT 0,
     CHECK (state = 'new' OR k <> 'it''s größer'), CHECK (tries < 3)`)
   await rig.adopt({ mark: "state = 'sent', tries = tries + 1" })
@@ -54,7 +54,7 @@ it('a new row is forwarded but left unchanged if --mark would violate a CHECK co
   expect(await rig.events()).toHaveLength(4)
 })
 
-it("adopt accepts the installed --mark again even if a row couldn't be marked", async () => {
+it("outbox adopt accepts the installed --mark again even if a row couldn't be marked", async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   await rig.adopt({ mark: "state = 'sent'" })
 
@@ -63,7 +63,7 @@ it("adopt accepts the installed --mark again even if a row couldn't be marked", 
   expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('--mark fails') })
 })
 
-it('adopt rejects a --mark constant that violates a CHECK constraint even if the table is empty', async () => {
+it('outbox adopt rejects a --mark constant that violates a CHECK constraint even if the table is empty', async () => {
   await rig.createTable(`${columns}, CONSTRAINT known CHECK (state IN ('new', 'sent')), CHECK (k <> '')`)
   expect(await adopt("state = 'snet'")).toMatchObject({ code: 2, err: like('--mark violates the check known') })
 
@@ -71,7 +71,7 @@ it('adopt rejects a --mark constant that violates a CHECK constraint even if the
   expect(await write('a')).toEqual([true])
 })
 
-it('adopt checks --mark against a unique key on a generated column', async () => {
+it('outbox adopt rejects a --mark that could violate a unique key on a generated column', async () => {
   await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, phase),
     phase int GENERATED ALWAYS AS (CASE state WHEN 'new' THEN 1 WHEN 'taken' THEN 2 END) STORED`)
   expect(await adopt("state = 'taken'")).toMatchObject({ code: 2, err: like('could violate the unique key once') })
@@ -80,14 +80,17 @@ it('adopt checks --mark against a unique key on a generated column', async () =>
   expect(await write('a', 'a')).toEqual([true, true])
 })
 
-it.runIf(isMysql)("adopt --mark doesn't mistake a column comment for a generated column's expression", async () => {
-  await rig.createTable(`${columns}, note text COMMENT 'was GENERATED ALWAYS AS (state x) STORED',
+it.runIf(isMysql)(
+  "outbox adopt --mark doesn't mistake a column comment for a generated column's expression",
+  async () => {
+    await rig.createTable(`${columns}, note text COMMENT 'was GENERATED ALWAYS AS (state x) STORED',
     label varchar(20) AS (CONCAT(state, k)) COMMENT 'not (yet) STORED', CHECK (label <> 'sentb')`)
-  await rig.adopt({ mark: "state = 'sent'" })
-  expect(await write('a', 'b')).toEqual([true, false])
-})
+    await rig.adopt({ mark: "state = 'sent'" })
+    expect(await write('a', 'b')).toEqual([true, false])
+  },
+)
 
-it('--mark skips a row if it would violate a constraint on a generated column', async () => {
+it("outbox adopt --mark leaves a row unchanged if marking it would violate a generated column's constraint", async () => {
   await rig.createTable(`${columns},
     label varchar(8) GENERATED ALWAYS AS (${on('state || k', 'CONCAT(state, k)')}) STORED,
     size int GENERATED ALWAYS AS (char_length(k)) STORED,
@@ -101,7 +104,7 @@ it.each([
   ['a time', 'sent_at = now()', 'CONSTRAINT once UNIQUE (k, sent_at)'],
   ['a constant', "state = 'sent'", 'CONSTRAINT once UNIQUE (k, state)'],
   ['another column', 'state = k', 'CONSTRAINT once UNIQUE (state)'],
-])("adopt rejects a --mark that sets a unique key's column to %s", async (_, mark, constraint) => {
+])("outbox adopt rejects a --mark that sets a unique key's column to %s", async (_, mark, constraint) => {
   await rig.createTable(`${columns}, ${constraint}`)
   for (const flags of [[], ['--dry-run'], ['--print']]) {
     expect(await adopt(mark, ...flags)).toMatchObject({
@@ -112,22 +115,25 @@ it.each([
   expect(await admin.query('SELECT source FROM outbox.adoptions')).toEqual([])
 })
 
-it("--mark can set a unique key's column if the new value is NULL or the key includes the primary key", async () => {
+it("outbox adopt --mark can set a unique key's column if the new value is NULL or the key includes the primary key", async () => {
   await rig.createTable(`${columns}, owner varchar(9), UNIQUE (state, id), UNIQUE (k, owner)`)
   await rig.adopt({ mark: "state = 'sent', owner = NULL" })
   expect(await write('a', 'a')).toEqual([true, true])
 })
 
-it.skipIf(isMysql)("adopt doesn't use an invalid unique index to rule out --mark conflicts", async () => {
-  await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, sent_at)`)
-  await writePending('a', 'a')
+it.skipIf(isMysql)(
+  'outbox adopt rejects a --mark that could violate a unique key even if a stricter but invalid index exists',
+  async () => {
+    await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, sent_at)`)
+    await writePending('a', 'a')
 
-  await expect(admin.query('CREATE UNIQUE INDEX CONCURRENTLY failed ON box (k)')).rejects.toThrow('could not create')
-  expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like('could violate the unique key once') })
-})
+    await expect(admin.query('CREATE UNIQUE INDEX CONCURRENTLY failed ON box (k)')).rejects.toThrow('could not create')
+    expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like('could violate the unique key once') })
+  },
+)
 
 it.each(['expression', 'generated column'])(
-  '--mark skips a row if marking it would add an entry to a unique index (%s)',
+  'outbox adopt --mark leaves a row unchanged if marking it would add an entry to a unique %s index',
   async (form) => {
     const value = `(CASE WHEN sent_at IS NOT NULL AND k LIKE 'ü,)%' THEN k END)`
     const isGenerated = form !== 'expression'
@@ -144,7 +150,7 @@ it.each(['expression', 'generated column'])(
 )
 
 it.each(on(['partial index', 'generated column'], ['expression', 'generated column']))(
-  '--mark updates a row if its unique index entry stays the same (%s)',
+  'outbox adopt --mark updates a row if its unique index entry stays the same (%s)',
   async (form) => {
     const value = `(CASE WHEN state <> 'failed' THEN k END)`
     await rig.createTable(`${columns}, part varchar(9) GENERATED ALWAYS AS ${value} STORED`)
@@ -162,7 +168,7 @@ it.each(on(['partial index', 'generated column'], ['expression', 'generated colu
   },
 )
 
-it("adopt backfills and reports a pending row that --mark can't update", async () => {
+it("outbox adopt backfills and reports a pending row that --mark can't update", async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   // A previously installed mark isn't validated against the pending rows, so a few rows are enough.
   await rig.adopt({ mark: "state = 'sent'" })
@@ -194,7 +200,7 @@ it.each(
       ],
     ],
   ),
-)('adopt reports how many backfilled rows %s prevented --mark from updating', async (_, sql) => {
+)('outbox adopt reports how many backfilled rows %s prevented --mark from updating', async (_, sql) => {
   await rig.createTable(columns)
   await admin.query(sql)
   await writePending('b', ...Array<string>(100).fill('a'), 'b')
@@ -206,7 +212,7 @@ it.each(
   expect(await rig.events()).toHaveLength(102)
 })
 
-it("adopt doesn't report a row as unmarked just because it still matches --pending after --mark", async () => {
+it("outbox adopt doesn't report a row as unmarked just because it still matches --pending after --mark", async () => {
   await rig.createTable(columns)
   await writePending('a')
   expect((await rig.adopt({ pending: 'id > 0', mark: "state = 'sent'" })).totals).toMatchObject({
@@ -216,7 +222,7 @@ it("adopt doesn't report a row as unmarked just because it still matches --pendi
 })
 
 it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
-  'adopt backfills a row even if --mark violates a deferred constraint (%s)',
+  'outbox adopt backfills a row even if --mark violates a deferred constraint (%s connection)',
   async (through) => {
     await createStates()
     await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code) INITIALLY DEFERRED`)
@@ -231,7 +237,7 @@ it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
   },
 )
 
-it('adopt backfills rows written while the trigger was missing without resending an unmarked row', async () => {
+it('outbox adopt backfills rows written while the trigger was missing without resending an unmarked row', async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   const request = { pending: "state = 'new'", mark: "state = 'sent'" }
 
@@ -252,7 +258,7 @@ it.each([
   ['a crash after the commit', 'direct', true, new Error('crash')],
   ['a lost response to the commit', 'data-api', true, new SqlError('ambiguous', 'lost', { errorName: 'TimeoutError' })],
 ] as const)(
-  "a backfill sends each row once and in order despite %s of a row that --mark can't update",
+  "outbox adopt backfills each row once and in order despite %s of a row that --mark can't update",
   async (_, through, shouldCommit, error) => {
     await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
     const request = { map: [`ordering_key='k'`], pending: "state = 'new'", mark: "state = 'sent'" }
@@ -336,7 +342,7 @@ it("adopting a table again after --undo doesn't resend a row that --mark couldn'
 })
 
 it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])(
-  'adopt rejects --mark "%s" only on MySQL, where the AUTO_INCREMENT ID isn\'t assigned yet',
+  'outbox adopt rejects --mark "%s" only on MySQL, where the AUTO_INCREMENT ID isn\'t assigned yet',
   async (mark) => {
     await rig.createTable(`${columns}, ref bigint`)
     const { err } = await adopt(mark)
@@ -347,17 +353,22 @@ it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])(
   },
 )
 
-it.runIf(isMysql)('adopt rejects --mark on a partition key unless the same --mark is already installed', async () => {
-  await admin.query(`CREATE TABLE box (${columns})`)
-  await rig.adopt({ mark: "state = 'sent'" })
-  await admin.query(`ALTER TABLE box PARTITION BY LIST COLUMNS (state) (PARTITION p VALUES IN ('new', 'sent', 'done'))`)
+it.runIf(isMysql)(
+  'outbox adopt rejects --mark on a partition key unless the same --mark is already installed',
+  async () => {
+    await admin.query(`CREATE TABLE box (${columns})`)
+    await rig.adopt({ mark: "state = 'sent'" })
+    await admin.query(
+      `ALTER TABLE box PARTITION BY LIST COLUMNS (state) (PARTITION p VALUES IN ('new', 'sent', 'done'))`,
+    )
 
-  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('is a partition key') })
-  expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like('is a partition key') })
-})
+    expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('is a partition key') })
+    expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like('is a partition key') })
+  },
+)
 
 it.each(["'sent'", 'event_type'])(
-  "--mark accepts a subquery that looks up another table's id column by %s",
+  "outbox adopt --mark accepts a subquery that looks up another table's id column by %s",
   async (code) => {
     await createStates()
     await admin.query(`INSERT INTO states VALUES ('A', 'a', 'A')`)
@@ -369,12 +380,12 @@ it.each(["'sent'", 'event_type'])(
   },
 )
 
-it('adopt rejects a --mark that sets a column to DEFAULT', async () => {
+it('outbox adopt rejects a --mark that sets a column to DEFAULT', async () => {
   await rig.createTable(columns)
   expect(await adopt('state = default')).toMatchObject({ code: 2, err: like('sets state to DEFAULT') })
 })
 
-it('adopt checks a --mark constant against a foreign key without requiring the service to read the referenced table', async () => {
+it('outbox adopt checks a --mark constant against a foreign key without requiring the service to read the referenced table', async () => {
   await createStates()
   if (!isMysql) {
     await admin.query(`REVOKE ALL ON states FROM ${rig.user}`)
@@ -392,14 +403,17 @@ it('adopt checks a --mark constant against a foreign key without requiring the s
 it.each([
   ["state = 'sent'", '(k, state) REFERENCES states (k, code)', ['a', 'b', null], [true, false, true]],
   ['state = k', '(state) REFERENCES states (id)', ['sent', 'done', null], [true, false, true]],
-])('--mark "%s" updates only rows that would still satisfy FOREIGN KEY %s', async (mark, foreignKey, keys, marked) => {
-  await createStates()
-  await rig.createTable(`${columns}, FOREIGN KEY ${foreignKey}`)
+])(
+  'outbox adopt --mark "%s" updates only rows that would still satisfy FOREIGN KEY %s',
+  async (mark, foreignKey, keys, marked) => {
+    await createStates()
+    await rig.createTable(`${columns}, FOREIGN KEY ${foreignKey}`)
 
-  await rig.adopt({ mark })
+    await rig.adopt({ mark })
 
-  expect(await write(...keys)).toEqual(marked)
-})
+    expect(await write(...keys)).toEqual(marked)
+  },
+)
 
 it.skipIf(isMysql)(
   'the --mark trigger checks a foreign key without a sequential scan of the referenced table',
@@ -420,7 +434,7 @@ it.skipIf(isMysql)(
 )
 
 it.each(["state = 'sent'", 'state = k'])(
-  '--mark "%s" requires read access to a foreign key\'s referenced table unless the same --mark is already installed',
+  'outbox adopt --mark "%s" requires read access to a foreign key\'s referenced table unless the same --mark is already installed',
   async (mark) => {
     await createStates()
     await rig.createTable(`${columns}, CONSTRAINT known FOREIGN KEY (state) REFERENCES states (id)`)
@@ -446,7 +460,7 @@ it.each(["state = 'sent'", 'state = k'])(
   },
 )
 
-it('doctor reports a new unique key on a --mark column until adopt is rerun', async () => {
+it('outbox doctor reports a new unique key on a --mark column until adopt is rerun', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })
   await admin.query('CREATE UNIQUE INDEX other ON box (k)')
@@ -462,7 +476,7 @@ it('doctor reports a new unique key on a --mark column until adopt is rerun', as
   await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could violate the unique key once')
 })
 
-it.runIf(isMysql)('adopt reads the same constraints regardless of how MySQL quotes identifiers', async () => {
+it.runIf(isMysql)('outbox adopt reads the same constraints regardless of how MySQL quotes identifiers', async () => {
   await createStates()
   await rig.createTable(`${columns}, note text COMMENT 'a "quote', größe$ int AS (LENGTH(state)), \`order\` int,
     CONSTRAINT once UNIQUE (k(3) DESC, state, \`order\`), CONSTRAINT \`not big\` CHECK (größe$ < 9),
@@ -490,7 +504,7 @@ it.runIf(isMysql)('adopt reads the same constraints regardless of how MySQL quot
   expect(withoutQuotes(await readAfter('SET sql_quote_show_create = 0'))).toBe(withoutQuotes(defaultRules))
 })
 
-it('adopt warns instead of failing if an earlier release installed the same unsafe --mark', async () => {
+it('outbox adopt warns instead of failing if an earlier release installed the same unsafe --mark', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })
   await admin.query('CREATE UNIQUE INDEX once ON box (k, state)')
@@ -552,7 +566,7 @@ it.skipIf(isMysql).each([
      CREATE POLICY pending ON box AS RESTRICTIVE FOR INSERT WITH CHECK (sent_at IS NULL)`,
     [false, false],
   ],
-])('--mark %s', async (_, sql, marked) => {
+])('outbox adopt --mark %s', async (_, sql, marked) => {
   await rig.createTable(columns)
   await admin.script(sql.replace('$service', rig.user))
 
@@ -566,7 +580,7 @@ it
   .each([
     'CREATE UNIQUE INDEX once ON box_1 (k, sent_at) WHERE sent_at IS NOT NULL',
     'ALTER TABLE box_1 ADD CONSTRAINT once EXCLUDE (k WITH =, sent_at WITH =)',
-  ])("adopt rejects a --mark that could violate a partition's constraint (%s)", async (sql) => {
+  ])("outbox adopt rejects a --mark that could violate a partition's constraint (%s)", async (sql) => {
   await admin.script(`CREATE TABLE box (id int PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
     CREATE TABLE box_1 PARTITION OF box DEFAULT; ${sql}`)
   await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could violate the .* once of/)
@@ -586,26 +600,29 @@ it.skipIf(isMysql).each([
   ['box_2 (k)', 'box_1 (k, sent_at)'],
   ['box_2 (k)', 'box (k, sent_at)'],
   ['box_1 (k)', 'box_2 (k, sent_at)'],
-])("adopt doesn't use a unique key on %s to rule out --mark conflicts on %s", async (...keys) => {
-  await createPartitions(keys)
-  expect(await adopt('sent_at = now()')).toMatchObject({
-    code: 2,
-    err: like(/could violate the unique key box\w*_k_sent_at_idx/),
-  })
-})
+])(
+  "outbox adopt rejects a --mark if the unique key on %s doesn't cover all partitions of the key on %s",
+  async (...keys) => {
+    await createPartitions(keys)
+    expect(await adopt('sent_at = now()')).toMatchObject({
+      code: 2,
+      err: like(/could violate the unique key box\w*_k_sent_at_idx/),
+    })
+  },
+)
 
 it.skipIf(isMysql).each([
   { location: 'the root table', keys: ['box (k)', 'box_1a (k, sent_at)'] },
   { location: 'the parent partition', keys: ['box_1 (k)', 'box_1a (k, sent_at)'] },
   { location: 'each leaf partition', keys: ['box_1a (k)', 'box_1a (k, sent_at)', 'box_2 (k)', 'box_2 (k, sent_at)'] },
-])('adopt accepts --mark if a stricter unique key on $location rules out conflicts', async ({ keys }) => {
+])('outbox adopt accepts --mark if a stricter unique key on $location rules out conflicts', async ({ keys }) => {
   await createPartitions(keys)
   await rig.adopt({ mark: 'sent_at = now()' })
   expect(await write('a', 'b')).toEqual([true, true])
 })
 
 it.skipIf(isMysql)(
-  '--mark skips a row if it would violate a NOT NULL constraint that exists only on a partition',
+  "outbox adopt --mark leaves a row unchanged if marking it would violate a partition's NOT NULL constraint",
   async () => {
     await admin.script(`CREATE TABLE box (id serial PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
     CREATE TABLE box_1 PARTITION OF box (state NOT NULL) DEFAULT`)

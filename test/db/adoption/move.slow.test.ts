@@ -30,30 +30,33 @@ const interrupt = (): never => {
   throw new Error('interrupted')
 }
 
-it.each(connections)('rows inserted during a backfill are sent once, after the pending rows (%s)', async (through) => {
-  await rig.createTable()
-  const service = await rig.service()
-  await write(service, 250)
-  await admin.query('UPDATE box SET sent = true WHERE id <= 10')
-  const before = (sql: string) => (isListing(sql) || isSending(sql) ? write(service) : undefined)
+it.each(connections)(
+  'outbox adopt sends rows inserted during its backfill once, after the pending rows (%s connection)',
+  async (through) => {
+    await rig.createTable()
+    const service = await rig.service()
+    await write(service, 250)
+    await admin.query('UPDATE box SET sent = true WHERE id <= 10')
+    const before = (sql: string) => (isListing(sql) || isSending(sql) ? write(service) : undefined)
 
-  const { totals } = await rig.adopt(
-    { ...ordered, map: ['ordering_key=lower(k)'], mark: 'sent = true' },
-    { before, through },
-  )
-  await write(service)
+    const { totals } = await rig.adopt(
+      { ...ordered, map: ['ordering_key=lower(k)'], mark: 'sent = true' },
+      { before, through },
+    )
+    await write(service)
 
-  const rowCount = (await admin.query('SELECT id FROM box')).length
-  expect(rowCount).toBeGreaterThan(253)
-  expect(await rig.sourceIds()).toEqual(buildIds(rowCount).slice(10))
-  expect(totals).toMatchObject({ sent: 240 })
-  expect(await admin.query('SELECT id FROM box WHERE NOT sent')).toEqual([])
-  expect(
-    await admin.query('SELECT source FROM outbox.held_rows UNION ALL SELECT source FROM outbox.pending_rows'),
-  ).toEqual([])
-})
+    const rowCount = (await admin.query('SELECT id FROM box')).length
+    expect(rowCount).toBeGreaterThan(253)
+    expect(await rig.sourceIds()).toEqual(buildIds(rowCount).slice(10))
+    expect(totals).toMatchObject({ sent: 240 })
+    expect(await admin.query('SELECT id FROM box WHERE NOT sent')).toEqual([])
+    expect(
+      await admin.query('SELECT source FROM outbox.held_rows UNION ALL SELECT source FROM outbox.pending_rows'),
+    ).toEqual([])
+  },
+)
 
-it('an interrupted backfill resumes without duplicates even if --mark is omitted and sent events are cleaned up', async () => {
+it('outbox adopt resumes an interrupted backfill without duplicates even if cleanup deleted the sent events', async () => {
   await rig.createTable()
   const service = await rig.service()
   await write(service, 3)
@@ -99,7 +102,7 @@ it('an interrupted backfill resumes without duplicates even if --mark is omitted
   expect(await rig.events()).toMatchObject([{ sourceId: String(4 + runs), aggregate_id: 'k' }])
 })
 
-it('adopt waits for an open transaction and backfills its row while other writers continue', async () => {
+it('outbox adopt waits for an open transaction and backfills its row while other writers continue', async () => {
   await rig.createTable()
   const [slowWriter, service] = [await rig.service(), await rig.service()]
   await slowWriter.query('BEGIN')
@@ -116,7 +119,7 @@ it('adopt waits for an open transaction and backfills its row while other writer
 })
 
 it.each(connections)(
-  "a backfill doesn't finish while a row inserted during the backfill is uncommitted (%s)",
+  "outbox adopt doesn't finish while a row inserted during its backfill is uncommitted (%s connection)",
   async (through) => {
     await rig.createTable()
     const [slowWriter, service] = [await rig.service(), await rig.service()]
@@ -138,7 +141,7 @@ it.each(connections)(
 
 // Slow batches shrink until no rows remain held between them.
 it.each([0, 600])(
-  "a backfill finishes even if rows arrive as fast as they're sent (%i ms delay per batch)",
+  "outbox adopt finishes its backfill even if rows arrive as fast as they're sent (%i ms delay per batch)",
   async (delayMs) => {
     await rig.createTable()
     const service = await rig.service()
@@ -174,7 +177,7 @@ it.each([0, 600])(
 )
 
 it.each(connections)(
-  'an INSERT still completes if adopt freezes while holding the lock that blocks writers (%s)',
+  'an INSERT completes even if outbox adopt freezes while holding the lock that blocks writers (%s connection)',
   async (through) => {
     await rig.createTable()
     const service = await rig.service()
@@ -202,7 +205,7 @@ it.each([
   ['pending', 'lock', `UPDATE box SET payload = '[]' WHERE id = '${uuid(2)}'`],
   ['held', 'ordering key', buildInsert('ordering_key', 'b')],
 ])(
-  "a backfill backs off instead of deadlocking if a service's transaction holds a %s row's %s",
+  "outbox adopt's backfill backs off instead of deadlocking if a service's transaction holds a %s row's %s",
   async (kind, subject, lockingSql) => {
     await admin.query('CREATE TABLE box (id char(36) PRIMARY KEY, event_type text, k text, payload text, sent boolean)')
     const insert = () =>
@@ -290,7 +293,7 @@ it('each new row is forwarded once while adopt is changing the --map options', a
   expect([events[0]?.event_type, events.at(-1)?.event_type]).toEqual(['A', 'B'])
 })
 
-it('a backfill skips and counts rows that the old poller marks or deletes first', async () => {
+it("outbox adopt's backfill skips and counts rows that the table's previous poller marks or deletes first", async () => {
   await rig.createTable()
   const service = await rig.service()
   await write(service, 4)
@@ -324,7 +327,7 @@ it('no row is lost or duplicated if a table is adopted again after --undo cancel
   expect(await rig.sourceIds()).toEqual(['3', '1', '2', '4'])
 })
 
-it('adopt backfills only unforwarded rows when --pending is added later', async () => {
+it('outbox adopt backfills only unforwarded rows when --pending is added later', async () => {
   await rig.createTable()
   await write(admin)
 
@@ -336,7 +339,7 @@ it('adopt backfills only unforwarded rows when --pending is added later', async 
   expect(await rig.sourceIds()).toEqual(['2', '1'])
 })
 
-it('a backfill with ordering keys requires --order-by or created_at if the primary key is a UUID', async () => {
+it('outbox adopt requires --order-by or created_at to backfill ordered events if the primary key is a UUID', async () => {
   await admin.query(
     `CREATE TABLE box (id ${on('uuid', 'BINARY(16)')} PRIMARY KEY, event_type text, payload text, at date)`,
   )

@@ -7,7 +7,7 @@ const { admin, on, isMysql } = rig
 const insert = `INSERT INTO box (event_type, k, payload) VALUES ('A', 'k', '{}')`
 const uuid = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d'
 
-it("a row is forwarded and marked in the service's transaction even if the service has no outbox privileges", async () => {
+it("an adopted table's row is forwarded and marked transactionally even if the service has no outbox privileges", async () => {
   await rig.createTable()
   await rig.adopt({ map: ['ordering_key=k'], mark: 'sent = true' })
   const service = await rig.service()
@@ -60,7 +60,7 @@ it("adopting a table doesn't change an INSERT's generated ID, row count or warni
   expect(await rig.events()).toHaveLength(8)
 })
 
-it("a row isn't forwarded if the INSERT skips it or turns it into an update", async () => {
+it("an adopted table's row isn't forwarded if the INSERT skips it or turns it into an update", async () => {
   await rig.createTable()
   await rig.adopt({ mark: 'sent = true' })
   const service = await rig.service()
@@ -78,7 +78,7 @@ it("a row isn't forwarded if the INSERT skips it or turns it into an update", as
 })
 
 it.each(on(['default'], ['DEFAULT', "''"]))(
-  'invalid rows are saved in refused_rows without failing the INSERT (sql_mode %s)',
+  "an adopted table's invalid rows are saved in refused_rows without failing the INSERT (sql_mode %s)",
   async (mode) => {
     const validRow = { event_type: 'A', payload: '{}' }
     const longText = 'é'.repeat(128)
@@ -125,7 +125,7 @@ it.each(on(['default'], ['DEFAULT', "''"]))(
   },
 )
 
-it("a row's values are saved in refused_rows if a --map expression fails or a column isn't valid UTF-8", async () => {
+it("an adopted table's row is saved in refused_rows if a --map expression fails or a column isn't valid UTF-8", async () => {
   await rig.createTable(`event_type ${on('bytea', 'BLOB')}, body text`)
   await rig.adopt({ map: ['payload=CAST(body AS json)'] })
   const service = await rig.service()
@@ -143,7 +143,7 @@ it("a row's values are saved in refused_rows if a --map expression fails or a co
   expect(await rig.events()).toMatchObject([{ event_type: 'Ä', payload: '[2]' }])
 })
 
-it('the trigger converts binary payloads to base64, NULL payloads to JSON null and timestamps to UTC', async () => {
+it("an adopted table's trigger converts binary payloads to base64, NULL payloads to JSON null and times to UTC", async () => {
   await rig.createTable(
     `event_type text, payload ${on('bytea', 'MEDIUMBLOB')}, headers json, created_at ${on('timestamptz', 'TIMESTAMP(3)')}, available_at text`,
   )
@@ -168,7 +168,7 @@ it('the trigger converts binary payloads to base64, NULL payloads to JSON null a
   expect(await admin.query(`SELECT id FROM outbox.events WHERE ${times}`)).toHaveLength(2)
 })
 
-it('a row that reuses a UUID is skipped if its content matches and refused otherwise', async () => {
+it("an adopted table's row that reuses a UUID is skipped if it's identical and saved in refused_rows otherwise", async () => {
   await admin.query(`CREATE TABLE box (id ${on('uuid', 'BINARY(16)')} PRIMARY KEY, event_type text, payload text)`)
   await rig.adopt()
   const service = await rig.service()
@@ -181,7 +181,7 @@ it('a row that reuses a UUID is skipped if its content matches and refused other
   expect(await rig.refused()).toMatchObject([{ event_id: uuid, payload: '[2]', reason: like(/^event_id /) }])
 })
 
-it('a row ID that is reused after TRUNCATE or by another table gets a distinct event ID', async () => {
+it("an adopted table's reused row ID gets the original event ID only if the table and payload are the same", async () => {
   await rig.createTable()
   await admin.query('CREATE TABLE other_box (id int PRIMARY KEY, event_type text, payload text)')
 
@@ -210,7 +210,7 @@ it('a row ID that is reused after TRUNCATE or by another table gets a distinct e
   expect(first?.id).toMatch(/^[\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-8[\da-f]{3}-[\da-f]{12}$/)
 })
 
-it('a lock timeout in the trigger fails the INSERT instead of creating a refused row', async () => {
+it("a lock timeout in an adopted table's trigger fails the INSERT instead of saving the row in refused_rows", async () => {
   await rig.createTable()
   await admin.query('CREATE TABLE tenants (name text)')
 
@@ -227,7 +227,7 @@ it('a lock timeout in the trigger fails the INSERT instead of creating a refused
   expect([await rig.events(), await rig.refused()]).toEqual([[], []])
 })
 
-it("a row is forwarded even if its transaction's snapshot predates the adoption", async () => {
+it('a row is forwarded even if its transaction took its snapshot before outbox adopt ran', async () => {
   await rig.createTable()
   const service = await rig.service()
   await service.query(on('BEGIN ISOLATION LEVEL REPEATABLE READ', 'START TRANSACTION WITH CONSISTENT SNAPSHOT'))
@@ -240,7 +240,7 @@ it("a row is forwarded even if its transaction's snapshot predates the adoption"
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
-it('doctor reports schema changes to an adopted table while INSERTs keep succeeding', async () => {
+it('outbox doctor reports schema changes to an adopted table while INSERTs keep succeeding', async () => {
   await rig.createTable('event_type varchar(20), payload text, sent boolean NOT NULL DEFAULT false')
   await rig.adopt({ mark: 'sent = true' })
   const service = await rig.service()
@@ -272,7 +272,7 @@ it('doctor reports schema changes to an adopted table while INSERTs keep succeed
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })
 
-it('a row is saved in refused_rows after the payload column is dropped, even if its session has already run the trigger', async () => {
+it("a row is saved in refused_rows if an adopted table's payload column is dropped between a session's INSERTs", async () => {
   await rig.createTable()
   await rig.adopt()
   await admin.query(insert)
@@ -282,7 +282,7 @@ it('a row is saved in refused_rows after the payload column is dropped, even if 
   expect(await rig.refused()).toMatchObject([{ source_id: '2' }])
 })
 
-it.skipIf(isMysql)("the trigger doesn't allocate a subtransaction ID per row", async () => {
+it.skipIf(isMysql)("an adopted table's trigger doesn't allocate a subtransaction ID per row", async () => {
   await rig.createTable()
   await rig.adopt({ map: ['ordering_key=k', 'event_version=1 / (id % 2)'], mark: 'sent = true' })
   const service = await rig.service()
@@ -336,7 +336,7 @@ it.skipIf(isMysql)('rows are forwarded from partitions created after the table w
 })
 
 it.skipIf(isMysql)(
-  'INSERTs keep working on a database copy that has reset sequences and needs migrate to restore its grants',
+  'INSERTs into an adopted table succeed in a database copy whose refused_rows sequence was reset',
   async () => {
     await rig.createTable()
     await rig.adopt()

@@ -96,7 +96,7 @@ const changes: readonly (readonly [name: string, sql: string | null, problem: st
 ]
 
 it.each(changes.filter(([, sql]) => sql !== null))(
-  "the monitor correctly reports an adopted table's health after %s",
+  'the monitor logs adoption-broken only for harmful changes to an adopted table (%s)',
   async (_, sql, problem) => {
     dropLater('other')
     await rig.createTable()
@@ -128,7 +128,7 @@ it('the monitor and status report that an adopted table was replaced until adopt
   expect(await readStatus()).not.toContain('adopt')
 })
 
-it('the monitor reports a backfill only if it has stalled, regardless of how long new rows have waited', async () => {
+it('the monitor reports an outbox adopt backfill as stalled only if the backfill has made no recent progress', async () => {
   await rig.createTable()
   await write()
   const interruptAdoption = (part: string) =>
@@ -174,7 +174,7 @@ it.skipIf(isMysql)(
 )
 
 it.runIf(isMysql)(
-  "status and doctor suggest a GRANT if the user who ran the migration can't see the adopted table",
+  "outbox status and doctor suggest a GRANT if the user who ran the migration can't see the adopted table",
   async () => {
     await rig.createTable()
     await rig.adopt()
@@ -205,7 +205,7 @@ it.runIf(isMysql)(
   },
 )
 
-it('doctor reports rows that still match --pending unless --where excludes them', async () => {
+it('outbox doctor fails if an adopted table has rows that still match both --pending and --where', async () => {
   await rig.createTable()
   await rig.adopt({ ...marked, where: "event_type = 'A'" })
   await write()

@@ -10,7 +10,7 @@ const write = (...keys: string[]) =>
   admin.query(`INSERT INTO box (event_type, payload, k) VALUES ${keys.map((k) => `('A', '{}', '${k}')`).join()}`)
 const fallibleCondition = `CAST(k AS ${on('integer', 'SIGNED')}) = 1`
 
-describe('adopt --where', () => {
+describe('outbox adopt --where', () => {
   const options = ['--pending', 'NOT sent', '--mark', 'sent = true']
 
   /** Adopts a table with rows a, b and c, adds a condition for a using a script, and writes the three rows again. */
@@ -45,8 +45,8 @@ describe('adopt --where', () => {
   })
 })
 
-describe('adopt --where validation', () => {
-  it('rejects a generated or AUTO_INCREMENT column', async () => {
+describe('outbox adopt --where validation', () => {
+  it('rejects a condition that reads a generated or AUTO_INCREMENT column', async () => {
     await rig.createTable('event_type text, payload text, size int GENERATED ALWAYS AS (length(payload)) STORED')
     await expect(rig.adopt({ where: 'size > 1' })).rejects.toThrow(/--where reads size.*length/)
     expect((await adopt('--where', 'id > 1', '--dry-run')).code).toBe(isMysql ? 2 : 0)
@@ -101,7 +101,7 @@ describe('adopt --where validation', () => {
   })
 })
 
-describe('when --where raises an error for some rows', () => {
+describe('when the condition of outbox adopt --where raises an error for some rows', () => {
   it('adopt fails if one of those rows matches --pending', async () => {
     await rig.createTable()
     await write('x', '1', '2')
@@ -172,7 +172,7 @@ describe('when --where raises an error for some rows', () => {
   })
 })
 
-describe('adopt with --where and --mark', () => {
+describe('outbox adopt with --where and --mark', () => {
   it.each(['PRIMARY KEY', 'NULL'])(
     'validates --mark only against rows that match --where (ID column declared %s)',
     async (key) => {

@@ -147,7 +147,7 @@ export function describeDatabase(name: string, { database, dropReply }: Database
       expect(await readIds()).toEqual([])
     })
 
-    test("reports a transaction as lost if a statement's response is lost", async () => {
+    test('throws a transaction-lost error if the response to a statement in a transaction is lost', async () => {
       const transaction = await database.begin()
       dropReply('INSERT')
       await expect(insert(transaction, 1)).rejects.toMatchObject({ kind: 'transaction-lost' })

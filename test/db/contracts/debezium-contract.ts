@@ -164,13 +164,13 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await rig.claim('cdc')).toHaveLength(unusualHeaders.length + 2)
     })
 
-    it('skips a scheduled event without blocking later events with the same ordering key', async () => {
+    it('leaves a scheduled event queued but hands over a later event with the same ordering key', async () => {
       await rig.write('Made', 'k', 1, { inMs: 3_600_000 })
       const due = await rig.write('Made', 'k')
       expect(await takeFeedIds()).toEqual(due)
     })
 
-    it('skips events until earlier queued events with the same ordering key are delivered', async () => {
+    it('leaves events queued for the relay until earlier events with the same ordering key are delivered', async () => {
       const queued = [await insert({ ...LARGE, ordering_key: 'k' }), ...(await rig.write('Made', 'k', 2))]
       const claimed = await rig.claim('cdc')
       expect(ids(claimed)).toEqual(queued)
@@ -180,7 +180,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual(next)
     })
 
-    it('skips an event if a replayed, rerouted or unrouted event with the same ordering key is queued', async () => {
+    it("doesn't hand over an event while a replayed, rerouted or unrouted event with the same key is queued", async () => {
       await rig.deploy({ cdc }, [{ eventType: 'Made', to: 'cdc' }])
       const first = await rig.write('Made', 'replayed')
       await rig.act('replay', { ids: first })
@@ -251,7 +251,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await takeFeedIds()).toEqual([])
     })
 
-    it('is left untouched until the last Debezium destination is removed', async () => {
+    it("isn't dropped or recreated by a deployment until the last Debezium destination is removed", async () => {
       const sql = `SELECT 1 FROM information_schema.triggers WHERE trigger_schema = 'outbox' AND trigger_name = 'hand_over'`
       await begin(writer, 'READ COMMITTED')
       await writer.write('Made')

@@ -145,7 +145,7 @@ export function describeDirectConnections(name: string, url: string): void {
       expect(error.message).toMatch(/cannot connect to \w+:\/\/\w+@127.* check the host and port/)
     })
 
-    test('reports a missing database without mistaking it for a missing outbox', async () => {
+    test("suggests checking the database name instead of reporting a missing outbox if the database doesn't exist", async () => {
       const error = await captureSqlError(openForTest(changeUrl(url, { pathname: 'nowhere' })).execute(ping))
       expect(error.message).toContain('check the database name "nowhere"')
       expect(isMissingSchema(error)).toBe(false)

@@ -300,7 +300,7 @@ export function describeDriver<Tx>(
       expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
-    test('the outcome of an unawaited outbox.write determines whether inbox.handle commits', async () => {
+    test('inbox.handle commits an unawaited outbox.write but rolls back if that write gets a database error', async () => {
       const writeWithoutAwait = (tx: Tx, events: NewEvent[]) =>
         Promise.resolve(void outbox.write(tx, events).catch(() => undefined))
       await inbox.handle('e1', (tx) =>
@@ -407,7 +407,7 @@ export function describeDriver<Tx>(
       }
     }
 
-    test('a transaction takes effect at most once, whichever response is lost', async () => {
+    test('a transaction takes effect at most once regardless of which Data API response is lost', async () => {
       const requestCount = await loseEachResponse(
         () => driver.transaction(change),
         async (hasSucceeded) => expect([[1, 1], ...(hasSucceeded ? [] : [[0, 0]])]).toContainEqual(await readEffects()),
@@ -415,7 +415,7 @@ export function describeDriver<Tx>(
       expect(requestCount).toBeGreaterThanOrEqual(4)
     })
 
-    test('a redelivered event takes effect exactly once, whichever response is lost', async () => {
+    test('a redelivered event takes effect exactly once regardless of which Data API response is lost', async () => {
       const deliver = () => inbox.handle('e1', change)
       const requestCount = await loseEachResponse(deliver, async (hasSucceeded) => {
         if (!hasSucceeded) {

@@ -139,7 +139,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       ])
     })
 
-    test('recovers when its database is restored to before the migration', async () => {
+    test('fails once and then handles events again if its database is restored to before the inbox migration', async () => {
       await migrateInbox(owner, migrateOptions())
       const inbox = openInbox()
       await receive(inbox, 'stock', 'a')

@@ -383,7 +383,7 @@ export function describeDataApiService(
       await expect(write).rejects.not.toThrow('GRANT outbox_writer')
     })
 
-    test("a permission error includes a GRANT statement for the user's role", async () => {
+    test("permission errors suggest each GRANT that a consumer's role needs until the handler succeeds", async () => {
       const role = `role_${api.database.slice(-8)}`
       const username = `${role}_0123abcd`
       const setUp = isMysql

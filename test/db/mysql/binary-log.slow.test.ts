@@ -181,7 +181,7 @@ describe('on a MySQL replica', () => {
     expect(await readLogPosition()).toEqual(before)
   })
 
-  it('checkPlacement warns if read_only is off', async () => {
+  it('checkPlacement warns that the server is a replica even if read_only is off', async () => {
     expect(await checkPlacement(rig.database, 'outbox')).toEqual([])
 
     await rig.query(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${server.port}`)

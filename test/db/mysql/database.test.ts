@@ -29,7 +29,7 @@ test("a syntax error doesn't reveal parameter values", async () => {
 test.each([
   ['a successful statement', 'SELECT 1'],
   ['a syntax error', 'SELEC 1'],
-])("session settings don't leak from a transaction that is rolled back after %s", async (_, sql) => {
+])('a session setting changed in a transaction is reset if the transaction is rolled back after %s', async (_, sql) => {
   const database = openForTest(url)
   const transaction = await database.begin()
   await run(transaction, 'SET SESSION lock_wait_timeout = 2')

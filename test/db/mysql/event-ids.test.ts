@@ -13,7 +13,7 @@ async function run(...args: readonly string[]): Promise<{ readonly code: number;
 }
 
 test.each(['17', 'Order/17 ü', '0197F3A2-7C1E-7D33-9A3B-6F0C8A1B2C3D'])(
-  'show, discard, list and replay accept the custom event ID %s',
+  'outbox show, discard, list and replay accept the custom event ID %s',
   async (id) => {
     await rig.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'E', '{"n":1}')`, [id])
     await rig.write('E')

@@ -48,7 +48,7 @@ beforeEach(async () => {
 })
 afterEach(() => other.query('ROLLBACK'))
 
-describe('when an event commits behind the cached start position of queue scans', () => {
+describe('when an event commits with a due time before the cached position where claims start scanning the queue', () => {
   let lateIds: string[]
   beforeEach(async () => {
     await setFloor()
@@ -163,7 +163,7 @@ describe('when scans for an ordering key start at a cached position', () => {
     expect(await claim('a')).toEqual([])
   })
 
-  test('a stale position is ignored so that an older event still blocks later events', async () => {
+  test('an outdated cached position is ignored so that an older event with the key still blocks later events', async () => {
     const [first] = await write('A', 'k', 1, { destination: 'b' })
     await deliver(await write('A', 'k'))
 
@@ -178,7 +178,7 @@ describe('when scans for an ordering key start at a cached position', () => {
   })
 })
 
-test('a delivery reads less than 2.5 times the usual pages while an old snapshot retains 100,000 deleted queue rows', async () => {
+test('delivery reads under 2.5 times the usual InnoDB pages while a snapshot retains 100,000 deleted queue rows', async () => {
   const series = (count: number): string =>
     `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) numbers`
   const readPageCounter = async (): Promise<number> =>

@@ -48,7 +48,7 @@ test('a write waits for an open transaction with the same idempotency key withou
   expect(await repeat).toEqual(first)
 })
 
-test('only the first event is written if two events in a call share an idempotency key', async () => {
+test('only the first event is stored if two events in one write share an idempotency key', async () => {
   for (const keys of [
     ['k1', 'k2'],
     ['k2', 'k1'],
@@ -80,7 +80,7 @@ test('a duplicate idempotency key is detected even if its writer_locks row is mi
 })
 
 test.each(['this', 'another'])(
-  'reusing an idempotency key deleted after the snapshot returns the ID of the new event written by %s transaction',
+  "a write returns the new event's ID if its idempotency key is deleted after its snapshot and reused by %s transaction",
   async (who) => {
     await writeEvents(b, [payment])
     await a.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
@@ -112,7 +112,7 @@ test("concurrent writes of a duplicate idempotency key don't deadlock", async ()
   expect(await repeats).toEqual([first, first])
 })
 
-test("a session with subquery_to_derived enabled doesn't block other writers", async () => {
+test("an uncommitted write with optimizer_switch subquery_to_derived=on doesn't block other writers", async () => {
   const session = await rig.openSession()
   await session.query(`SET optimizer_switch = 'subquery_to_derived=on'`)
   await session.query('BEGIN')

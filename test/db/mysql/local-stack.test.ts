@@ -81,7 +81,7 @@ describe.skipIf(!hasMysqld)('a local stack on MySQL (needs mysqld on the PATH)',
     expect(await second.leftovers()).toEqual([])
   })
 
-  it('masks the --mysql-url password when running a command', { timeout: 400_000 }, async () => {
+  it('masks the --mysql-url password in the output of outbox local', { timeout: 400_000 }, async () => {
     const server = await startMysql()
     onTestFinished(() => server.stop())
     const { code, err } = await runOutbox(['local', '--relays', '0', '--mysql-url', server.url(''), '--', 'true'])

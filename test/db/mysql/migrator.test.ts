@@ -89,7 +89,7 @@ describe('a migration', () => {
     expect(new Set(builds.map(({ continueAfterTimeout }) => continueAfterTimeout))).toEqual(new Set([true]))
   })
 
-  it('suggests a working fix if its schema check finds a case-insensitive collation', async () => {
+  it('suggests working SQL if its schema check finds a table with a case-insensitive collation', async () => {
     await migrate(database, buildOptions(alteredSchema))
     await api.query(
       `ALTER TABLE ${alteredSchema}.writer_locks CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci`,
@@ -156,7 +156,7 @@ describe("the migration's checks of the MySQL server", async () => {
   })
 
   it.each(['TRIGGER', 'GRANT OPTION', 'CREATE ROLE'])(
-    'the missing privilege %s is reported before anything is created',
+    'a user without the %s privilege is rejected before anything is created',
     async (privilege) => {
       await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
       await owner.query(`REVOKE ${privilege} ON *.* FROM master`)

@@ -14,7 +14,9 @@ const slowPolling = { interval: 200 }
 type Kind = keyof typeof examples
 
 if (!hasPhp) {
-  it.skip('the examples in PHP, because there is no php: apt-get install php-cli php-mysql php-illuminate-database')
+  it.skip(
+    "the PHP examples are skipped because PHP isn't installed: apt-get install php-cli php-mysql php-illuminate-database",
+  )
 } else {
   describe('the PHP examples', async () => {
     const schema = `php_${randomUUID().slice(0, 8)}`

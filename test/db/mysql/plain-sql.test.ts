@@ -54,10 +54,13 @@ it.each([
   ['a word instead of a timestamp', `(event_type, payload, available_at) VALUES ('t', '{}', 'tomorrow')`, 1292],
   ['a day that does not exist', `(event_type, payload, available_at) VALUES ('t', '{}', '2030-02-30')`, 1292],
   ['a month of zero', `(event_type, payload, available_at) VALUES ('t', '{}', '2030-00-10')`, 1292],
-])('an INSERT with %s is rejected, with and without a strict sql_mode', async (_, values, errno) => {
-  expect(await insertWithSqlMode('STRICT_TRANS_TABLES', values)).toBe(errno)
-  expect(await insertWithSqlMode('', values)).toBe(errno === 1292 ? errno : 3819)
-})
+])(
+  'an INSERT into the events table with %s is rejected with and without a strict sql_mode',
+  async (_, values, errno) => {
+    expect(await insertWithSqlMode('STRICT_TRANS_TABLES', values)).toBe(errno)
+    expect(await insertWithSqlMode('', values)).toBe(errno === 1292 ? errno : 3819)
+  },
+)
 
 it("a service can read IDs and idempotency keys but can't read payloads or delete events", async () => {
   expect(await getErrorNumber(`SELECT id, idempotency_key FROM ${schema}.events`)).toBe(null)
@@ -66,7 +69,7 @@ it("a service can read IDs and idempotency keys but can't read payloads or delet
   expect(await getErrorNumber(`INSERT INTO nowhere.events (event_type, payload) VALUES ('t', '{}')`)).toBe(1142)
 })
 
-it('a transaction continues after a duplicate idempotency key', async () => {
+it('a transaction can still commit after its INSERT fails with a duplicate idempotency key', async () => {
   const insert = (type: string) =>
     `INSERT INTO ${schema}.events (event_type, payload, idempotency_key) VALUES ('${type}', '{}', 'payment-7')`
   await service.query(insert('First'))

@@ -136,7 +136,7 @@ test('MySQL can prepare every statement from DataApiUser', async () => {
   expect(await findUnpreparableStatements()).toEqual([])
 })
 
-test('MySQL can prepare every statement from the library', async () => {
+test('MySQL can prepare every statement from outbox.write, the inbox and eraseEvents', async () => {
   await outbox('migrate --inbox')
   await write(1)
   await write(3)
@@ -233,7 +233,7 @@ test('MySQL can prepare the queries that only outbox console uses', async () => 
   expect(await findUnpreparableStatements()).toEqual([])
 })
 
-test('MySQL can prepare every statement from outbox refused but not from outbox adopt', async () => {
+test('MySQL can prepare every statement from the "outbox refused" command but not from "outbox adopt"', async () => {
   await mysql.query('CREATE TABLE messages (id SERIAL, event_type TEXT, payload TEXT)')
   await outbox('adopt --table messages')
   expect(await findUnpreparableStatements()).toContainEqual(expect.stringMatching(/^CREATE .*TRIGGER/))

@@ -15,7 +15,7 @@ const migrator = `migrator_${randomUUID().slice(0, 8)}`
 const relay = `relay_${randomUUID().slice(0, 8)}`
 afterAll(() => api.query(`DROP USER IF EXISTS ${migrator}, ${relay}`))
 
-it("a user with the documented privileges can migrate and set up the functions' users", async () => {
+it("a user with the documented privileges can run the migration and create the relay's database user", async () => {
   await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any'`)
   const grants = documentSql('docs/reference/security.md', '### Use a dedicated migration user on MySQL', schema)
 

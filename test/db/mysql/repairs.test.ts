@@ -35,7 +35,7 @@ describe("the queue's AUTO_INCREMENT counter", () => {
   })
 
   test.each(['TRADITIONAL', 'ANSI'])(
-    'is restored by only the first migration after a reset, in SQL mode %s',
+    'is restored after a reset by one migration and left unchanged by the next, in SQL mode %s',
     async (mode) => {
       const [original] = await rig.query<{ mode: string }>('SELECT @@GLOBAL.sql_mode AS mode')
       onTestFinished(async () => {

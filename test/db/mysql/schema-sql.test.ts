@@ -9,7 +9,7 @@ import { startMysqlDataApi } from '../../support/database/mysql.js'
 const schema = `printed_${randomUUID().slice(0, 8)}`
 const api = await startMysqlDataApi([schema])
 
-it('the printed schema installs a working outbox that needs no further migration', async () => {
+it('the SQL script from schemaSql installs a working outbox that needs no further migration', async () => {
   // Split the script as the `mysql` client does.
   const [, script = ''] = schemaSql({ schema, engine: 'mysql' }).split('DELIMITER //\n')
   for (const statement of (script.split('DELIMITER ;')[0] ?? '').split(/^\/\/$/m)) {

@@ -38,7 +38,7 @@ async function startRelay(database: string, schema: string): Promise<readonly un
 }
 
 it.each(['migrator', 'script'])(
-  "a new outbox installed by the %s rejects another database's migration and relay",
+  "a new outbox installed by the %s rejects a migration or relay that connects to another service's database",
   async (installer) => {
     const schema = newName('outbox')
     if (installer === 'script') {
@@ -60,7 +60,7 @@ it.each(['migrator', 'script'])(
   },
 )
 
-it('an outbox from an earlier release only warns when used from another database', async () => {
+it("an outbox installed by an earlier release warns instead of failing if another service's database uses it", async () => {
   const schema = newName('outbox')
   await server.run(released.schemaSql({ schema, engine: 'mysql' }))
   await migrateFromDatabase(shop, schema)

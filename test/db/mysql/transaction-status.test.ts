@@ -37,16 +37,16 @@ test('write() sends only one statement on a connection that has written events b
   query.mockRestore()
 })
 
-test('a write after a commit is rejected', async () => {
+test('outbox.write throws if the mysql2 transaction has already committed', async () => {
   await tx.commit()
   await expectWriteRejected()
 })
 
-test('a write after an unawaited commit is rejected', async () => {
+test('outbox.write throws if an unawaited commit is in progress on the mysql2 connection', async () => {
   await Promise.all([tx.commit(), expectWriteRejected()])
 })
 
-test('a write after an ignored deadlock is rejected', async () => {
+test('outbox.write throws if a deadlock has rolled back the mysql2 transaction', async () => {
   await other.beginTransaction()
   // InnoDB rolls back the transaction that has written less.
   for (const key of ['a', 'b', 'c', 'second']) {
@@ -59,7 +59,7 @@ test('a write after an ignored deadlock is rejected', async () => {
   await expectWriteRejected()
 })
 
-test('a write after an error that left the transaction open is accepted', async () => {
+test('outbox.write succeeds after an SQL error that left the mysql2 transaction open', async () => {
   await expect(tx.query('SELECT nothing')).rejects.toThrow('nothing')
   await expect(write(tx, 'second')).resolves.toHaveLength(1)
 })

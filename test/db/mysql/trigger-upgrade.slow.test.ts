@@ -31,7 +31,7 @@ beforeEach(async () => {
 })
 afterEach(() => a.query('ROLLBACK'))
 
-test('each step of the trigger upgrade preserves order per key without blocking other keys', async () => {
+test("each step of the enqueue trigger's upgrade preserves order per key without blocking other keys", async () => {
   for (const step of steps) {
     await rig.query(step)
 
@@ -51,7 +51,7 @@ test('each step of the trigger upgrade preserves order per key without blocking 
   }
 })
 
-test('an event is either handed to Debezium or queued after each step of the upgrade', async () => {
+test("an event is either handed to Debezium or queued after each step of the enqueue trigger's upgrade", async () => {
   await rig.query(`CREATE TRIGGER outbox.hand_over AFTER INSERT ON outbox.events FOR EACH ROW
     BEGIN
       DELETE FROM queue WHERE event_id = NEW.id AND destination = 'a';
@@ -67,7 +67,7 @@ test('an event is either handed to Debezium or queued after each step of the upg
   }
 })
 
-test('a transaction whose snapshot predates the upgrade can write and lock its key', async () => {
+test("a transaction whose snapshot predates the enqueue trigger's upgrade can write and lock an ordering key", async () => {
   for (const session of [a, alsoOld]) {
     await session.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
   }

@@ -7,19 +7,24 @@ import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const api = await startMysqlDataApi()
 
-it('outbox verify succeeds using the Data API and removes its schema and grants', { timeout: 300_000 }, async () => {
-  const { clientConfig: clientOptions, resourceArn, secretArn, database } = api
-  const { schema, checks } = await usingDatabase(
-    { kind: 'data-api', clientOptions, resourceArn, secretArn, database },
-    (opened) => verifyDatabase(opened, { clock: systemClock, timeoutMs: 240_000, stop: new AbortController().signal }),
-  )
+it(
+  'outbox verify passes through the Data API and removes its temporary schema and grants',
+  { timeout: 300_000 },
+  async () => {
+    const { clientConfig: clientOptions, resourceArn, secretArn, database } = api
+    const { schema, checks } = await usingDatabase(
+      { kind: 'data-api', clientOptions, resourceArn, secretArn, database },
+      (opened) =>
+        verifyDatabase(opened, { clock: systemClock, timeoutMs: 240_000, stop: new AbortController().signal }),
+    )
 
-  expect(checks.filter(({ status }) => status !== 'ok')).toEqual([])
-  expect(await api.query('SHOW DATABASES LIKE ?', [schema])).toEqual([])
-  expect(await api.query('SELECT user FROM mysql.tables_priv WHERE db = ?', [schema])).toEqual([])
-})
+    expect(checks.filter(({ status }) => status !== 'ok')).toEqual([])
+    expect(await api.query('SHOW DATABASES LIKE ?', [schema])).toEqual([])
+    expect(await api.query('SELECT user FROM mysql.tables_priv WHERE db = ?', [schema])).toEqual([])
+  },
+)
 
-it('the query in docs/reference/verified.md returns the uptime', async () => {
+it("the query in docs/reference/verified.md returns the MySQL server's uptime", async () => {
   const [sql = ''] = /^SELECT .* AS uptime .*$/m.exec(readFileSync('docs/reference/verified.md', 'utf8')) ?? []
   expect(await api.query(sql)).toEqual([{ uptime: expect.stringMatching(/^\d+$/) as string }])
 })

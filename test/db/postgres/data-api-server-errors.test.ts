@@ -149,7 +149,7 @@ describe('injected Data API faults', () => {
     )
   const readFacts = async () => (await api.db.query<{ n: number }>('SELECT n FROM facts ORDER BY n')).map(({ n }) => n)
 
-  it('drop the connection or reject the call the configured number of times', async () => {
+  it('fail only the configured number of calls, executing the statement only for a drop-reply fault', async () => {
     api.inject({ match: 'facts', fault: { kind: 'reset' } })
     await failure(insert(10))
     api.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })

@@ -46,7 +46,7 @@ describe('the local Data API with an external Secrets Manager', () => {
     expect(await select(arn)).toMatchObject({ records: [[{ stringValue: 'postgres' }]] })
   })
 
-  it('reports a secret that is missing, has no credentials, or cannot be read', async () => {
+  it('returns SecretsErrorException for an unreadable secret and InvalidSecretException for one without a password', async () => {
     expect(await select(`${resourceArn}-none`)).toMatchObject({ fault: 'SecretsErrorException' })
 
     const arn = secrets.create('half', '{"username":"postgres"}')

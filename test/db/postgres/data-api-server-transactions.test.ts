@@ -116,7 +116,7 @@ describe('a local Data API transaction', () => {
     await api.db.query('DROP ROLE data_api_other')
   })
 
-  it('ends when its connection breaks', async () => {
+  it('is reported as terminated to later calls if its database connection breaks', async () => {
     const transactionId = await begin()
     const pid = (await value('SELECT pg_backend_pid()', { transactionId }))?.longValue
     await api.db.query('SELECT pg_terminate_backend($1)', [pid])

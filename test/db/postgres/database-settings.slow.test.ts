@@ -121,7 +121,7 @@ test.each(
     ],
     planning: ['enable_indexscan = off', 'enable_nestloop = off', 'enable_tidscan = off', `work_mem = '64kB'`],
   }),
-)('the outbox migrates, delivers and cleans up with unusual defaults for %s', async (_, defaults) => {
+)('the outbox migrates, delivers and cleans up with non-default PostgreSQL settings for %s', async (_, defaults) => {
   const session = await install(await createSite(defaults))
   const { write, claim, settle, store } = queueCalls(session.client)
   const key = 'größe \\ 🙂'
@@ -145,7 +145,7 @@ test.each(
 })
 
 test.each(['repeatable read', 'serializable'])(
-  'a default isolation level of %s is accepted by discard but rejected by the relay',
+  'the discard action works but the relay fails to start if the default isolation level is %s',
   async (level) => {
     const site = await createSite([`default_transaction_isolation = '${level}'`])
     const session = await install(site)
@@ -171,44 +171,47 @@ test.each(['repeatable read', 'serializable'])(
   },
 )
 
-describe.each(['LATIN1', 'SQL_ASCII'])('with the encoding %s', (encoding) => {
+describe.each(['LATIN1', 'SQL_ASCII'])('in a database with the %s encoding', (encoding) => {
   const message = new RegExp(`server_encoding is ${encoding}.*ENCODING 'UTF8'`)
 
-  test('a first installation is rejected', async () => {
+  test('installing a new outbox fails with an error that asks for UTF8', async () => {
     await expect(install(await createSite([], encoding))).rejects.toThrow(message)
   })
 
   test.each([
     ['format 1', format1.schemaSql({ schema: 'public' }), 'public.outbox'],
     ['format 2', format2.schemaSql({ schema: 'outbox' }), 'outbox.events'],
-  ])('an existing %s outbox works after an upgrade, with a warning from doctor', async (_format, script, table) => {
-    const site = await createSite([], encoding)
-    const session = await site.open()
-    const payload = '{"name": "Zoë"}'
-    await session.query(script)
-    await session.query(`INSERT INTO ${table} (event_type, ordering_key, payload) VALUES ('E', 'é', '${payload}')`)
+  ])(
+    "an earlier release's outbox (schema %s) works after an upgrade, with a warning from outbox doctor",
+    async (_format, script, table) => {
+      const site = await createSite([], encoding)
+      const session = await site.open()
+      const payload = '{"name": "Zoë"}'
+      await session.query(script)
+      await session.query(`INSERT INTO ${table} (event_type, ordering_key, payload) VALUES ('E', 'é', '${payload}')`)
 
-    await installWithTakeover(buildContext(site), {
-      installation: 'orders',
-      routing,
-      readUsers: () => Promise.resolve([]),
-    })
+      await installWithTakeover(buildContext(site), {
+        installation: 'orders',
+        routing,
+        readUsers: () => Promise.resolve([]),
+      })
 
-    await beginPass(session)
-    const { claim, settle } = queueCalls(session.client)
-    const events = await claim('q')
-    expect(events).toMatchObject([{ orderingKey: 'é', payload }])
+      await beginPass(session)
+      const { claim, settle } = queueCalls(session.client)
+      const events = await claim('q')
+      expect(events).toMatchObject([{ orderingKey: 'é', payload }])
 
-    await settle('q', events, delivered)
-    expect(await count(session, 'queue')).toBe(0)
+      await settle('q', events, delivered)
+      expect(await count(session, 'queue')).toBe(0)
 
-    const { ok, text } = await diagnose(site)
-    expect(text).toMatch(message)
-    expect(ok).toBe(true)
-  })
+      const { ok, text } = await diagnose(site)
+      expect(text).toMatch(message)
+      expect(ok).toBe(true)
+    },
+  )
 })
 
-test('doctor passes in a read-only session', async () => {
+test('outbox doctor passes in a read-only session', async () => {
   const site = await createSite(['default_transaction_read_only = on'])
   const owner = await site.open()
   await owner.query('SET default_transaction_read_only = off')
@@ -290,7 +293,7 @@ describe('with session_replication_role set to replica', () => {
   })
 })
 
-test('with synchronous_commit off, an event that was claimed survives a crash', async () => {
+test('a claimed event survives a PostgreSQL crash even if synchronous_commit is off', async () => {
   const site = await createSite()
   const session = await install(site)
   await session.query('SET synchronous_commit = off')

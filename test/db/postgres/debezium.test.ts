@@ -13,7 +13,7 @@ const rig = await startDebeziumRig((await freshDatabase('debezium')).url())
 await handOverContract(rig)
 topicContract(rig)
 
-it('doctor reports a Debezium replication slot that is missing or lagging', async () => {
+it("outbox doctor reports a problem if Debezium's replication slot is missing or 2 GiB behind", async () => {
   await rig.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
   expect(await readMetrics(rig.database, 'outbox', 'shop')).toContain(
     'outbox_replication_slot_down{installation="shop"} 1',

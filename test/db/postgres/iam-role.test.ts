@@ -25,7 +25,7 @@ describe("a service's user whose role has rds_iam", () => {
     expect(await database.query(`SELECT 1 FROM pg_roles WHERE rolname = '${role}_user'`)).toEqual([])
   })
 
-  test('is updated if it already exists', async () => {
+  test('still gets a new statement timeout if the user existed before rds_iam was granted', async () => {
     await deployUser('billing')
     await database.query('GRANT rds_iam TO billing')
 

@@ -17,22 +17,22 @@ test.each([
   ['headers over 8 kB', 'payload, headers', `'{}', json_build_object('h', repeat('x', 8190))`, '23514'],
   ['an empty ordering key', 'payload, ordering_key', `'{}', ''`, '23514'],
   ['a created_at of infinity', 'payload, created_at', `'{}', 'infinity'`, '23514'],
-])('an INSERT with %s is rejected', async (_, columns, values, sqlState) => {
+])('an INSERT into outbox.events with %s is rejected', async (_, columns, values, sqlState) => {
   expect(
     await captureSqlState(session.query(`INSERT INTO outbox.events (event_type, ${columns}) VALUES ('t', ${values})`)),
   ).toBe(sqlState)
 })
 
 test.each([
-  ['a number', `'42'`],
-  ['null', `'null'`],
-  ['an escaped U+0000', `'{"a":"\\u0000"}'`],
-])('a payload with %s is returned unchanged', async (_, payload) => {
+  ['a JSON number', `'42'`],
+  ['JSON null', `'null'`],
+  ['an object with an escaped U+0000', `'{"a":"\\u0000"}'`],
+])("a claim returns the payload unchanged if it's %s", async (_, payload) => {
   await session.query(`INSERT INTO outbox.events (event_type, payload) VALUES ('t', ${payload})`)
   expect((await queueCalls(session.client).claim('q')).map((event) => `'${event.payload}'`)).toEqual([payload])
 })
 
-test('a duplicate idempotency key is rejected, or skipped with ON CONFLICT DO NOTHING', async () => {
+test('an INSERT with a duplicate idempotency key fails unless it has ON CONFLICT DO NOTHING', async () => {
   const insert = (keys: string, rest = '') =>
     session.query(`INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ${keys} ${rest}`)
   await insert(`('t', '1', 'x')`)
@@ -42,7 +42,7 @@ test('a duplicate idempotency key is rejected, or skipped with ON CONFLICT DO NO
   expect(await count(session, 'queue')).toBe(2)
 })
 
-test('default ids are version 7 UUIDs with the current time', async () => {
+test("an event's default ID is a version 7 UUID that contains the current time", async () => {
   await add(session, 1)
   const id = await session.one<string>('SELECT CAST(id AS text) FROM outbox.events')
 

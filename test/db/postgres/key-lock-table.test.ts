@@ -55,7 +55,7 @@ test("inserting 3,000 ordering keys doesn't fill the server's lock table or leav
   expect(await count(observer, 'key_locks')).toBe(0)
 })
 
-test('a transaction that writes its keys one by one does not fill the lock table', async () => {
+test('a transaction that writes 40 ordering keys in separate statements holds fewer than 25 locks', async () => {
   await first.query('BEGIN')
   for (const key of manyKeys('one')) {
     await write(first, [key])
@@ -64,7 +64,7 @@ test('a transaction that writes its keys one by one does not fill the lock table
 })
 
 describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])(
-  'concurrent small and bulk writers under %s',
+  'concurrent writers of few (small) and many (bulk) ordering keys under %s',
   (level) => {
     beforeEach(async () => {
       for (const session of [first, second, third]) {
@@ -153,7 +153,7 @@ describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])(
   },
 )
 
-test('small and bulk writers never deadlock or hold the same key concurrently', async () => {
+test('concurrent writers of few and many ordering keys never deadlock or hold the same key at the same time', async () => {
   const keys = manyKeys('key')
   const lockedKeys = new Set<string>()
   const faults: string[] = []
@@ -184,7 +184,7 @@ test('small and bulk writers never deadlock or hold the same key concurrently', 
   expect(faults).toEqual([])
 })
 
-test('each outbox in a database has separate locks', async () => {
+test('two outboxes in one database lock the same ordering key independently', async () => {
   await observer.query(schemaSql({ schema: 'other' }))
   await first.query(`BEGIN; ${insert('A', 'k')}`)
 
@@ -218,7 +218,7 @@ describe('page reads per inserted event', async () => {
   })
 
   test.each([1, 20])(
-    "don't grow during another session's long-running transaction, with %i keys per write",
+    "don't grow during another session's long-running transaction (ordering keys per write: %i)",
     async (keys) => {
       await second.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
       // The filler keys spread a hot key's dead rows across pages.

@@ -10,7 +10,7 @@ const database = await outboxDatabase('key_lock_upgrade')
 test.each([
   ['0.1.0', '506ee93'],
   ['0.2.0', '095ff58'],
-])('transactions that are open during the upgrade from %s preserve order per key', async (_, commit) => {
+])('transactions that are open during the upgrade from release %s preserve order per key', async (_, commit) => {
   const [observer, migrator] = [await database.open(), await database.open()]
   const [early, late] = [await database.open(), await database.open()]
   const countWaitingSessions = (): Promise<number> =>

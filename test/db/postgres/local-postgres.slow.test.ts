@@ -148,7 +148,7 @@ describe('local PostgreSQL with the dataDirectory option', () => {
     expect(await query(second.url(), 'SELECT n FROM kept')).toEqual([{ n: 1 }])
   })
 
-  it('distinguishes a directory that is in use from one with a stale PID file', async () => {
+  it('rejects a directory that is in use but accepts one with a stale PID file', async () => {
     const dataDirectory = join(scratch, 'used')
     const first = await start({ dataDirectory })
     const expectedMessage = `--data: ${dataDirectory} is in use by the local stack in process ${process.pid}: stop that stack first`
@@ -179,7 +179,7 @@ describe('local PostgreSQL with the dataDirectory option', () => {
     expect(await readdir(dataDirectory)).toEqual(['mine'])
   })
 
-  it('reports a port that is in use with a one-line error', async () => {
+  it('fails to start with a one-line error if its port is in use', async () => {
     const { port } = await start()
     const error = await startPostgres({ port }).then(
       () => undefined,

@@ -84,20 +84,23 @@ describe('a service that writes plain SQL', () => {
     await expect(service.query(sql)).rejects.toMatchObject({ code: '23505', constraint: 'events_idempotency_key' })
   })
 
-  test.each(['COMMIT', 'ROLLBACK'] as const)('applies %s to its business row and events together', async (end) => {
-    await service.query('BEGIN')
-    await service.query('INSERT INTO shop.orders (id) VALUES (42)')
-    await service.query(minimalInsert)
-    await service.query(
-      `INSERT INTO outbox.events (event_type, payload, ordering_key) VALUES ('A', '1', 'k'), ('B', '2', 'k')`,
-    )
-    expect(await countRows()).toEqual({ orders: 0, events: 0, queued: 0 })
+  test.each(['COMMIT', 'ROLLBACK'] as const)(
+    'keeps or discards its business row and events together on %s',
+    async (end) => {
+      await service.query('BEGIN')
+      await service.query('INSERT INTO shop.orders (id) VALUES (42)')
+      await service.query(minimalInsert)
+      await service.query(
+        `INSERT INTO outbox.events (event_type, payload, ordering_key) VALUES ('A', '1', 'k'), ('B', '2', 'k')`,
+      )
+      expect(await countRows()).toEqual({ orders: 0, events: 0, queued: 0 })
 
-    await service.query(end)
-    expect(await countRows()).toEqual(
-      end === 'COMMIT' ? { orders: 1, events: 3, queued: 3 } : { orders: 0, events: 0, queued: 0 },
-    )
-  })
+      await service.query(end)
+      expect(await countRows()).toEqual(
+        end === 'COMMIT' ? { orders: 1, events: 3, queued: 3 } : { orders: 0, events: 0, queued: 0 },
+      )
+    },
+  )
 
   test('rolls back its business row when an event is rejected', async () => {
     await service.query('BEGIN')

@@ -47,7 +47,7 @@ describe('a relay whose lease has expired', () => {
     expect(zombie.acceptedIds().sort()).toEqual(successor.acceptedIds().sort())
   })
 
-  it('claims its events again before sending if a slow claim used up the lease', async () => {
+  it('releases and reclaims its events before sending them if a slow claim used up most of the lease', async () => {
     const queue = new ScriptedPublisher()
     await write(5)
     const { clock, jump } = createJumpingClock()

@@ -212,7 +212,7 @@ describe('a relay run', () => {
   })
 })
 
-describe('fetching payloads', () => {
+describe('when a relay fetches payloads', () => {
   it('a large payload is delivered unchanged', async () => {
     const queue = new ScriptedPublisher()
     const payload = `{"i": 1, "text": "${'é😀'.repeat(40_000)}", "digits":1234567890123456789}`

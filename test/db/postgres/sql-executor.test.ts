@@ -258,7 +258,7 @@ describe("error messages for a user's mistakes", () => {
     ['an operator', 'gen_random_uuid() = :id', false],
     ['a function', 'uuid_send(:id) IS NULL', true],
   ])(
-    "the error suggests a cast if a string parameter doesn't match %s",
+    'the error suggests a CAST if a string parameter is passed to %s that expects a uuid',
     async (_, condition, shouldSuggestMigration) => {
       const statement = {
         sql: `SELECT ${condition}`,

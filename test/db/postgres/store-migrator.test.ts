@@ -108,7 +108,7 @@ describe('a migration', () => {
     expect(waits).toBe(1)
   })
 
-  test('reports the current step when it reaches its deadline', async () => {
+  test('fails with an error that names the unapplied file when it reaches its deadline', async () => {
     const schema = await installed()
     await api.db.query(`DELETE FROM ${schema}.migrations WHERE name = 'functions/claim.sql'`)
     const other = await api.db.connect()

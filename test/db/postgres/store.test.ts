@@ -44,7 +44,7 @@ const letTimePass = async () => {
 
 describeOutboxStore('PostgreSQL through the Data API', { store, write, empty, letTimePass })
 
-test('a sequence number beyond 2^53 keeps every digit', async () => {
+test("a claim returns an event's sequence number exactly even if it exceeds 2^53", async () => {
   await empty()
   await api.db.query(`ALTER SEQUENCE ${schema}.queue_seq RESTART 9007199254740993`)
   await write([newEvent()])
@@ -69,7 +69,7 @@ test('an event whose row was deleted manually is claimed with a null type and pa
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
 })
 
-test('repeating an insert returns no IDs and keeps each event once, in order', async () => {
+test("repeating the writer's INSERT returns no IDs and doesn't duplicate or reorder events", async () => {
   await empty()
   const events = Array.from({ length: 20 }, (_, number) =>
     newEvent({ payload: String(number), orderingKey: 'k', idempotencyKey: `i${number}` }),

@@ -12,14 +12,14 @@ afterAll(() => server.stop())
 const rig = await startDebeziumRig(server.url())
 const destinations = { cdc: { type: 'debezium', topic: 'orders' } } as const
 
-test('without logical WAL, the first Debezium destination is rejected before anything is created', async () => {
+test("a migration rejects the first Debezium destination before creating anything if wal_level isn't logical", async () => {
   await expect(install(migrationContext(server.url(), 'fresh'), destinations)).rejects.toThrow(
     /wal_level is replica but must be logical/,
   )
   expect(await rig.query(`SELECT FROM pg_namespace WHERE nspname = 'fresh'`)).toEqual([])
 })
 
-test('without logical WAL, an existing Debezium destination keeps its events queued', async () => {
+test("events for an existing Debezium destination stay queued if wal_level isn't logical", async () => {
   await rig.deploy(destinations)
   const { warnings } = await install(migrationContext(server.url(), 'outbox'), destinations)
   expect(warnings).toContainEqual(expect.stringContaining('wal_level is replica'))

@@ -68,7 +68,7 @@ describe('a duplicate idempotency key', () => {
     )
   })
 
-  test('is recognized within one transaction or one call', async () => {
+  test("returns the first event's ID even within the same transaction or write() call", async () => {
     const ids = await service.database.transaction(async (tx) => {
       const firstIds = await outbox.write(tx, [event('a', 1), event('a', 2)])
       await insertOrder(tx, 1)
@@ -78,7 +78,7 @@ describe('a duplicate idempotency key', () => {
     expect(await readEvents()).toEqual([{ id: ids[0], payload: '{"orderId":1}' }])
   })
 
-  test('is found in a transaction that another client began', async () => {
+  test("returns the original event's ID in a transaction from joinTransaction", async () => {
     const [first] = await write([event('a', 1)])
     const { resourceArn, secretArn, client } = service
     const { transactionId = '' } = await client.send(

@@ -93,20 +93,23 @@ describe('a replay', () => {
 test.each([
   ['redrive', failed],
   ['send', retryAfter(60_000)],
-])('repeated batches of %s retry every event once even if each event is rejected again', async (action, outcome) => {
-  const written = await write('A', null, 6)
-  await settle('a', await claim('a'), outcome)
+])(
+  'repeated batches of the %s action retry every event once even if each event is rejected again',
+  async (action, outcome) => {
+    const written = await write('A', null, 6)
+    await settle('a', await claim('a'), outcome)
 
-  const retried: string[] = []
-  for (let batch = 0; batch < 3; batch++) {
-    expect(await act(action, {}, { maxRows: 2 })).toBe(2)
-    const events = await claim('a')
-    retried.push(...ids(events))
-    await settle('a', events, outcome)
-  }
+    const retried: string[] = []
+    for (let batch = 0; batch < 3; batch++) {
+      expect(await act(action, {}, { maxRows: 2 })).toBe(2)
+      const events = await claim('a')
+      retried.push(...ids(events))
+      await settle('a', events, outcome)
+    }
 
-  expect(retried).toEqual(written)
-})
+    expect(retried).toEqual(written)
+  },
+)
 
 test('cleanup terminates even if events keep expiring', async () => {
   const written = await write('A', null, 20)

@@ -77,7 +77,7 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
   ['replay', 'a delivered event without a key', { again: true }, /^all consumers.*twice/],
   ['replay', 'a discarded event', { status: 'discarded' }, /after any newer events with the same key$/],
-])('a dry run of %s states its risk for %s with the filter %j', async (action, setup, filter, risk) => {
+])('a dry run of outbox %s warns of a risk for %s with the filter %j', async (action, setup, filter, risk) => {
   expect(await previewRisk(action, setup, filter)).toMatch(risk)
 })
 
@@ -90,7 +90,7 @@ test.each<[ActionName | 'retry', Setup, ActionFilter]>([
   ['discard', 'a blocking failure', { errorCode: 'X', status: 'failed' }],
   ['acknowledge', 'a blocking failure', {}],
   ['replay', 'a discarded event without a key', { status: 'discarded' }],
-])('a dry run of %s states no risk for %s with the filter %j', async (action, setup, filter) => {
+])('a dry run of outbox %s shows no risk warning for %s with the filter %j', async (action, setup, filter) => {
   expect(await previewRisk(action, setup, filter)).toBeNull()
 })
 
@@ -100,7 +100,7 @@ test.each<[Setup, boolean]>([
   ['a blocking failure', false],
   ['a failed event without a key', false],
 ])(
-  'status warns that retrying %s breaks ordering only if later events could overtake it (warns: %s)',
+  'outbox status warns about the order of a retry only if later events could have overtaken it (%s, warns: %s)',
   async (setup, shouldWarn) => {
     await setups[setup]()
     await query(`UPDATE outbox.queue SET last_error_code = 'AccessDenied'`)

@@ -48,7 +48,7 @@ const countQueuedEvents = async (destination: string) =>
   (await query('SELECT 1 FROM outbox.queue WHERE destination = $1', [destination])).length
 const invalid = { ...failed, errorCode: 'InvalidMessageContents', error: 'invalid' }
 
-test("the discard command that status suggests removes only one destination's failed events, even over 1,000", async () => {
+test('the discard command from outbox status removes all 1,001 failed events at one destination and nothing else', async () => {
   await write('A', null, 1001)
   await query(`UPDATE outbox.queue SET failed_at = ${dialect.now}, next_at = NULL, last_error_code = 'Invalid', last_error = 'invalid'
     WHERE destination = 'queue'`)
@@ -60,7 +60,7 @@ test("the discard command that status suggests removes only one destination's fa
   expect(await countQueuedEvents('bus')).toBe(1002)
 })
 
-test('the discard command that status suggests skips an event that another operator has since retried', async () => {
+test('the discard command from outbox status skips an event that another operator has since retried', async () => {
   await write('A')
   await settle('queue', await claim('queue'), invalid)
   const discard = await getSuggestedCommand('discard')
@@ -72,7 +72,7 @@ test('the discard command that status suggests skips an event that another opera
   expect(await countQueuedEvents('bus')).toBe(1)
 })
 
-test('the reroute command that status suggests moves all due and scheduled events of a misspelled destination', async () => {
+test('the reroute command from outbox status moves all due and scheduled events of a misspelled destination', async () => {
   await write('A', null, 1001, { destination: 'quue' })
   await write('A', null, 1, { destination: 'quue', inMs: 60_000 })
 
@@ -82,7 +82,7 @@ test('the reroute command that status suggests moves all due and scheduled event
   expect(await countQueuedEvents('queue')).toBe(1002)
 })
 
-test('status names the event type that dominates a delayed backlog before giving other advice', async () => {
+test('outbox status names the event type that dominates a delayed backlog before giving other advice', async () => {
   const makeLate = () =>
     query(`UPDATE outbox.queue SET due_at = ${dialect.now} - ${dialect.ms(3_600_000)} WHERE event_type <> 'Later'`)
   await write('PriceChanged', null, 900, { destination: 'queue' })
@@ -114,7 +114,7 @@ test('pausing a paused destination reports who paused it and why', async () => {
   expect(await callConsole('pause', { ...pause, reason: 'wrong prices', request: randomUUID() })).toMatchObject(second)
 })
 
-test('discard recommends pausing the destination only if relays could send matching events between batches', async () => {
+test('outbox discard recommends pausing the destination only if relays could send matching events between batches', async () => {
   await write('A', 'k', 1, { destination: 'queue' })
   await settle('queue', await claim('queue'), invalid)
   await write('A', 'k', 3, { destination: 'queue' })
@@ -136,7 +136,7 @@ test('discard recommends pausing the destination only if relays could send match
   expect((await discard('--key k --dry-run')).err).not.toContain('pause')
 })
 
-test('doctor and status warn that doctor --repair also sends discarded events whose receipts were deleted', async () => {
+test('outbox doctor and status warn that doctor --repair also sends discarded events whose receipts were deleted', async () => {
   await write('A')
   await rig.act('discard', {})
   await query('DELETE FROM outbox.receipts')
@@ -178,7 +178,7 @@ test.for([
   },
 )
 
-test('the retry command that status suggests sends events awaiting a retry in order, ahead of the backlog', async () => {
+test('the retry command from outbox status sends events awaiting a retry in order, ahead of the backlog', async () => {
   const keyedIds = await write('A', 'k', 3, { destination: 'queue' })
   const [other] = await write('A', null, 1, { destination: 'queue' })
   const request = await claim('queue')

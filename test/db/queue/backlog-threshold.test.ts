@@ -47,7 +47,7 @@ function findDestinationsNeedingAction(json: string): readonly string[] {
   return [...destinationNames].toSorted()
 }
 
-test('status and the console use the backlog thresholds from the latest migration', async () => {
+test('outbox status and the console use the backlog thresholds from the latest migration', async () => {
   await rig.write('Made')
   await rig.query(`UPDATE outbox.queue SET due_at = ${rig.dialect.now} - ${rig.dialect.ms(600_000)}`)
 

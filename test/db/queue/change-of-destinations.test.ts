@@ -124,7 +124,7 @@ const changes = [
 ]
 
 test.each(changes)(
-  'if $change, the backlog is queued for destination $at until the deployment is rolled back',
+  "a deployment in which $change leaves the backlog of destination 'a' queued for $at until a rollback",
   async ({ before, after, at, paused = [] }) => {
     expect((await deploy(before)).paused).toEqual([])
 
@@ -192,7 +192,7 @@ describe('renaming a destination', () => {
     expect(await drain('b')).toEqual([...first, ...second])
   })
 
-  test('leaves it paused after a timeout until the next migration moves the remaining events', async () => {
+  test('keeps the destination paused after a timeout until the next migration moves the remaining events', async () => {
     await deploy('a q1 X')
     const backlog = await write('X', 'k', 2)
     const inFlight = await claim('a')
@@ -210,7 +210,7 @@ describe('renaming a destination', () => {
   })
 
   test.each(['never', 'before', 'meanwhile'])(
-    'rejects the resume command until the rename finishes (paused by an operator: %s)',
+    'makes outbox resume fail until the rename finishes (paused by an operator: %s)',
     async (when) => {
       await deploy('a q1 X')
       const backlog = await write('X', 'k', 2)
@@ -245,25 +245,22 @@ describe('renaming a destination', () => {
     ['its current name', { destination: 'c' }, [0, 1, 2]],
     ['a former name', { destination: 'a' }, [0]],
     ['event type', { eventType: 'X' }, [0, 1, 2]],
-  ])(
-    'lets a replay filtered by %s include events delivered under its former names',
-    async (_, filter, expectedIndexes) => {
-      const history: string[] = []
-      for (const name of ['a', 'b', 'c']) {
-        await deploy(`${name} q1 X, other q2 Y`)
-        history.push(...(await write('X', 'k')))
-        await drain(name)
-      }
-      await write('Y')
-      await drain('other')
+  ])('lets a replay filtered by %s include events delivered before the rename', async (_, filter, expectedIndexes) => {
+    const history: string[] = []
+    for (const name of ['a', 'b', 'c']) {
+      await deploy(`${name} q1 X, other q2 Y`)
+      history.push(...(await write('X', 'k')))
+      await drain(name)
+    }
+    await write('Y')
+    await drain('other')
 
-      // The second replay also finds the first replay's receipts, but must still queue each event only once.
-      for (const _ of ['first', 'second']) {
-        expect(await act('replay', filter)).toBe(expectedIndexes.length)
-        expect(await drain('c')).toEqual(expectedIndexes.map((index) => history[index]))
-      }
-    },
-  )
+    // The second replay also finds the first replay's receipts, but must still queue each event only once.
+    for (const _ of ['first', 'second']) {
+      expect(await act('replay', filter)).toBe(expectedIndexes.length)
+      expect(await drain('c')).toEqual(expectedIndexes.map((index) => history[index]))
+    }
+  })
 
   test.each([
     ['its original name, after one rename', ['a q1 X', 'b q1 X', 'b q1 X, a q2 Y'], 'b', 'a'],
@@ -314,7 +311,7 @@ describe('renaming a destination', () => {
     }
   })
 
-  test('merges the events queued for both names but not later events that specify the former name', async () => {
+  test("merges the backlogs of both names but doesn't move events written to the former name afterward", async () => {
     await deploy('a q1')
     const backlog = [
       ...(await write('X', 'k', 2, { destination: 'a' })),
@@ -360,7 +357,7 @@ describe('renaming a destination', () => {
     expect(await drain('a')).toEqual(backlog)
   })
 
-  test('keeps it paused after a rollback if an operator paused it under the new name', async () => {
+  test('keeps the destination paused after a rollback if an operator paused it under the new name', async () => {
     await deploy('a q1 X')
     await deploy('b q1 X')
     await operate('pause', 'b')
@@ -435,7 +432,7 @@ describe('a destination that switches to a new bus without subscribers', () => {
   )
 })
 
-describe('deleting a construct', () => {
+describe('deleting an OutboxRelay construct whose destination is paused', () => {
   const createContext = (sleep = (ms: number) => systemClock.sleep(ms)) => ({
     database: executor,
     schema: 'outbox',
@@ -502,39 +499,42 @@ test.each([
   ['its rename is reverted', { after: 'b q1 X', next: 'a q1 X' }],
   ['its switch to a new bus is retried', { after: 'b bus2 X', next: 'b bus2 X' }],
   ['its switch to a new bus is reverted', { after: 'b bus2 X', next: 'a q1 X' }],
-])('order is preserved if a deployment fails after any write and %s', async (_, { after, next }) => {
-  for (let writes = 1, hasFailed = true; hasFailed; writes++) {
-    await rig.clear([], [])
-    await deploy('a q1 X')
-    const backlog = await write('X', 'k', 2)
+])(
+  "event order is preserved if a destination's deployment fails after any database write and %s",
+  async (_, { after, next }) => {
+    for (let writes = 1, hasFailed = true; hasFailed; writes++) {
+      await rig.clear([], [])
+      await deploy('a q1 X')
+      const backlog = await write('X', 'k', 2)
 
-    let remainingWrites = writes
-    const database: SqlExecutor = {
-      ...executor,
-      execute: async (statement, options) => {
-        const result = await executor.execute(statement, options)
-        if (/^INSERT|\.`?(configure|set_paused|act)/.test(statement.sql) && --remainingWrites === 0) {
-          throw new Error('crash')
-        }
-        return result
-      },
+      let remainingWrites = writes
+      const database: SqlExecutor = {
+        ...executor,
+        execute: async (statement, options) => {
+          const result = await executor.execute(statement, options)
+          if (/^INSERT|\.`?(configure|set_paused|act)/.test(statement.sql) && --remainingWrites === 0) {
+            throw new Error('crash')
+          }
+          return result
+        },
+      }
+
+      hasFailed = await deploy(after, { database }).then(
+        () => false,
+        (error: unknown) => String(error) === 'Error: crash',
+      )
+      expect(hasFailed || writes > 6).toBe(true)
+
+      const later = await write('X', 'k')
+      const [name, waitsForSubscribers] = [next[0]!, next.includes('bus')]
+      await deploy(next, { isRollback: next !== after })
+      expect(await readPausedNames()).toEqual(waitsForSubscribers ? [name] : [])
+
+      await operate('resume', name)
+      expect(await drain(name)).toEqual([...backlog, ...later])
     }
-
-    hasFailed = await deploy(after, { database }).then(
-      () => false,
-      (error: unknown) => String(error) === 'Error: crash',
-    )
-    expect(hasFailed || writes > 6).toBe(true)
-
-    const later = await write('X', 'k')
-    const [name, waitsForSubscribers] = [next[0]!, next.includes('bus')]
-    await deploy(next, { isRollback: next !== after })
-    expect(await readPausedNames()).toEqual(waitsForSubscribers ? [name] : [])
-
-    await operate('resume', name)
-    expect(await drain(name)).toEqual([...backlog, ...later])
-  }
-})
+  },
+)
 
 describe('a migration that CloudFormation has canceled', () => {
   let nowMs = Date.now() - 3_600_000
@@ -564,7 +564,7 @@ describe('a migration that CloudFormation has canceled', () => {
   const CHANGE = /^\s*(INSERT|UPDATE|DELETE)|\.`?(configure|set_paused|act)\w*`?\(/
   const CHECK = /meta FOR UPDATE/
 
-  test('lets the rollback restore the backlog regardless of which write the rollback interrupts', async () => {
+  test("doesn't lose or reorder events regardless of which of its writes is running when the rollback starts", async () => {
     let changeNumber = 1
     for (; ; changeNumber++) {
       await rig.clear([], [])
@@ -635,27 +635,30 @@ describe('a migration that CloudFormation has canceled', () => {
     expect(unchecked).toEqual([])
   })
 
-  test.runIf(mysqlUrl !== undefined)('yields to the rollback while waiting for a SERIALIZABLE writer', async () => {
-    await deploy('a q1 X')
-    const importer = await rig.openSession()
-    await importer.query('SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE')
-    await importer.query('BEGIN')
-    await importer.write('X')
+  test.runIf(mysqlUrl !== undefined)(
+    "fails with SupersededError if the rollback starts while it's waiting for a SERIALIZABLE writer",
+    async () => {
+      await deploy('a q1 X')
+      const importer = await rig.openSession()
+      await importer.query('SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE')
+      await importer.query('BEGIN')
+      await importer.write('X')
 
-    let rollback: Promise<unknown> | undefined
-    const cancelled = invoke(createInvocation(), (sql) => {
-      if (sql.startsWith('CALL ')) {
-        rollback ??= takeTurn(invoke())
-      }
-    })
+      let rollback: Promise<unknown> | undefined
+      const cancelled = invoke(createInvocation(), (sql) => {
+        if (sql.startsWith('CALL ')) {
+          rollback ??= takeTurn(invoke())
+        }
+      })
 
-    const outcome = changeDestinations(cancelled, parseRouting('a q1 Y')).catch((error: unknown) => error)
-    const beforeCommit = await Promise.race([outcome, systemClock.sleep(30_000)])
-    await importer.query('COMMIT')
-    await Promise.all([outcome, rollback])
+      const outcome = changeDestinations(cancelled, parseRouting('a q1 Y')).catch((error: unknown) => error)
+      const beforeCommit = await Promise.race([outcome, systemClock.sleep(30_000)])
+      await importer.query('COMMIT')
+      await Promise.all([outcome, rollback])
 
-    expect(beforeCommit).toBeInstanceOf(SupersededError)
-  })
+      expect(beforeCommit).toBeInstanceOf(SupersededError)
+    },
+  )
 
   test('is not treated as superseded by a duplicate invocation or an invocation with a future start time', async () => {
     const first = createInvocation()

@@ -50,12 +50,12 @@ async function drain(store: OutboxStore = rig.store, maxPerSecond?: number) {
 }
 
 test.each([
-  ['first attempts', 12_500, 1100, null],
+  ['new events', 12_500, 1100, null],
   ['retries', 400, 400, 'UPDATE outbox.queue SET priority = -1, tries = 2'],
-  ['events that an operator has sent', 400, 400, 'UPDATE outbox.queue SET priority = 1'],
-  ['probe candidates', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
+  ['events prioritized by outbox send', 400, 400, 'UPDATE outbox.queue SET priority = 1'],
+  ['events at a failing destination', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
 ])(
-  'a relay run in the drain profile delivers an event hidden among hundreds of blocked %s',
+  'a relay in the drain profile delivers the only unblocked event among hundreds of blocked %s',
   async (_, before, after, change) => {
     await addBlocked(before)
     const healthy = await write('A', 'healthy')
@@ -110,7 +110,7 @@ test.each([
   },
 )
 
-test('a claim that reaches its scan limit returns an empty batch only if wantsUnfinished is set', async () => {
+test('a claim that hits its scan limit lists the destination with no events only if wantsUnfinished is set', async () => {
   await addBlocked(500)
   await query('UPDATE outbox.queue SET priority = 1')
   const claimWithLimits = (limits: object) =>

@@ -69,7 +69,7 @@ describe('looking up the consumers that handled an event', () => {
     expect(await readInbox()).toEqual({ access: 'readable', error: null, handled: [] })
   })
 
-  test("works with the first release's inbox, which has no named consumers", async () => {
+  test("finds an unnamed consumer's record in the first release's inbox, which has no inbox_events table", async () => {
     await query('DROP TABLE outbox.inbox_events')
     await recordUnnamed()
 

@@ -57,7 +57,7 @@ test.each([
   expect(await readState()).toEqual(before)
 })
 
-test('settling an expired lease reports the events as lost without affecting the relay that now holds them', async () => {
+test('settling an expired lease reports the lease as lost without affecting the relay that now holds its events', async () => {
   await write('A1', null, 2)
   const expiredClaim = await claimAndCrash()
   await claim('a') // Expires the lease.

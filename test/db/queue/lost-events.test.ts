@@ -102,7 +102,7 @@ test('the monitor scans one page of a large events table per run until it finds 
   expect(await runMonitor()).toBe(1)
 })
 
-test('a newly lost event is found immediately even if many random IDs sort after it', async () => {
+test('the monitor finds a new event with no queue row in one run even if 2,000 random IDs sort after it', async () => {
   const rows = Array.from({ length: 2000 }, () => `('f${randomUUID().slice(1)}', 'Made', '{}')`)
   await rig.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ${rows.join()}`)
   await lose((await rig.write('Made'))[0])

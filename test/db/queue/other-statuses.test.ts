@@ -40,7 +40,7 @@ test.for([
   ['replay', 'discarded', {}, undefined],
   ['discard', undefined, {}, undefined],
 ] as const)(
-  "the console's preview of %s with status %s counts matches in other statuses only where relevant",
+  "the console's preview of %s with the status filter %s counts only relevant events that this filter excludes",
   async ([action, status, others, all]) => {
     const filter = { eventType: 'Price', status, to: action === 'reroute' ? 'b' : undefined }
     const { otherStatuses, filterForAll } = await preview({ action, filter })

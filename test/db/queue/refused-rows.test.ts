@@ -107,7 +107,7 @@ async function runMonitor(): Promise<readonly number[]> {
   return values
 }
 
-test('metrics and status report refused rows without their payloads until the rows are discarded', async () => {
+test("metrics and outbox status report entries in refused_rows without their payloads until they're discarded", async () => {
   const { row } = await insertRefusedRow(BARE_STRING, { payload: '"secret"' })
   await insertRefusedRow('payload is not JSON', { payload: 'secret' })
   await insertRefusedRow('event_type is null', { source: 'shop.other', event_type: null })
@@ -137,7 +137,7 @@ test('metrics and status report refused rows without their payloads until the ro
   expect((await outbox('status')).out).not.toContain('refused row')
 })
 
-test('a role that cannot read refused rows still gets the other metrics', async () => {
+test('a role that cannot read the refused_rows table still gets the other metrics', async () => {
   const denied = new SqlError('permanent', 'permission denied', { errorName: 'DatabaseError', sqlState: '42501' })
   const execute: SqlExecutor['execute'] = (statement, options) =>
     statement.sql.includes('refused_rows') ? Promise.reject(denied) : rig.executor.execute(statement, options)
@@ -162,7 +162,7 @@ test('unsent rows held by an interrupted outbox adopt count toward RefusedRows a
   expect((await outbox('status')).out).toContain('an unfinished adoption is holding back at least 1 row')
 })
 
-test('refused send queues a corrected row once with its event ID and source ID, except in a dry run', async () => {
+test('outbox refused send queues a corrected row once with its event ID and source ID, except in a dry run', async () => {
   const { row, id } = await insertRefusedRow('event_type is null', {
     event_type: null,
     ordering_key: '',
@@ -194,7 +194,7 @@ test('refused send queues a corrected row once with its event ID and source ID, 
   expect((await outbox('show', id)).out).toMatch(/send-refused by database user refused_\w+.*: corrected/)
 })
 
-test('refused send --unquote queues the valid rows in order but leaves an invalid row unchanged', async () => {
+test('outbox refused send --unquote queues the valid rows in order but leaves an invalid row unchanged', async () => {
   await insertRefusedRow(BARE_STRING, { payload: JSON.stringify('{"n": 1, "text": "a\\"📦"}') })
   const { row } = await insertRefusedRow(BARE_STRING, { payload: '"secret"' })
   await insertRefusedRow(BARE_STRING, { payload: JSON.stringify('[2]') })
@@ -211,7 +211,7 @@ test('refused send --unquote queues the valid rows in order but leaves an invali
   expect((await readQueuedEvents()).map(({ payload }) => payload)).toEqual(['{"n": 1, "text": "a\\"📦"}', '[2]'])
 })
 
-test('refused send --wrap nests valid JSON as is and any other text as a string', async () => {
+test('outbox refused send --wrap nests valid JSON as is and any other text as a string', async () => {
   for (const payload of ['"text"', '<a b="c"/>\n', '']) {
     await insertRefusedRow('payload is not JSON', { payload })
   }
@@ -227,7 +227,7 @@ test('refused send --wrap nests valid JSON as is and any other text as a string'
   expect(bodies).toEqual(['text', '<a b="c"/>\n', ''])
 })
 
-test('refused show --payload and refused send --payload-file preserve a payload byte for byte', async () => {
+test('outbox refused show --payload and refused send --payload-file preserve a payload byte for byte', async () => {
   const payload = `{ "text":  "${'📦ë\\\\'.repeat(7000)}", "n": 1.0`
   const { row } = await insertRefusedRow('payload is not JSON', { payload })
   expect((await outbox('refused', 'show', '--row', row, '--payload')).out).toBe(payload)
@@ -244,7 +244,7 @@ test('refused show --payload and refused send --payload-file preserve a payload 
   expect(await readQueuedEvents()).toMatchObject([{ payload: `${payload}}\r\n` }])
 })
 
-test('refused send rejects a row whose ordering_key could not be computed until --set provides it', async () => {
+test('outbox refused send rejects a row whose ordering_key could not be computed until --set provides it', async () => {
   const { row } = await insertRefusedRow('ordering_key could not be computed', { source_row: '{"key":"x"}' })
   expect(await send('--row', row, '--set', 'event_type=Other')).toMatchObject({
     code: 2,
@@ -257,7 +257,7 @@ test('refused send rejects a row whose ordering_key could not be computed until 
   expect(await readQueuedEvents()).toMatchObject([{ ordering_key: 'x' }])
 })
 
-test("refused send requires --new-id if another event has the row's event ID", async () => {
+test("outbox refused send requires --new-id if another event has the row's event ID", async () => {
   const [id = ''] = await rig.write('Other')
   const { row } = await insertRefusedRow('event_type is null', { event_type: null, event_id: id })
 
@@ -269,7 +269,7 @@ test("refused send requires --new-id if another event has the row's event ID", a
   expect(await readQueuedEvents()).toMatchObject([{ id }, { event_type: 'Made', headers: '{"source-id":"17"}' }])
 })
 
-test('each refused row is sent or discarded once despite retried calls and concurrent operators', async () => {
+test('each entry in refused_rows is sent or discarded once despite retried calls and concurrent operators', async () => {
   const executeTwice: SqlExecutor['execute'] = async (statement) => {
     await rig.executor.execute(statement)
     return rig.executor.execute(statement)
@@ -295,7 +295,7 @@ test('each refused row is sent or discarded once despite retried calls and concu
   expect(await readAuditLog()).toHaveLength(7)
 })
 
-test('refused discard deletes only the matching rows, with one entry in the audit log', async () => {
+test('outbox refused discard deletes only the matching rows, with one entry in the audit log', async () => {
   const { row } = await insertRefusedRow('headers is not a JSON object', {})
   for (let count = 0; count < 2; count++) {
     await insertRefusedRow(BARE_STRING, {})
@@ -319,7 +319,7 @@ test('refused discard deletes only the matching rows, with one entry in the audi
   expect(await readAuditLog()).toEqual([{ action: 'discard-refused', reason: 'tests', events: 2 }])
 })
 
-test("refused send keeps the event ID that an adopted table's trigger assigned to the row", async () => {
+test("outbox refused send keeps the event ID that an adopted table's trigger assigned to the row", async () => {
   const table = rig.engine === 'mysql' ? 'outbox.refusing' : 'public.refusing'
   await rig.query(`CREATE TABLE ${table} (id bigint PRIMARY KEY, event_type text, payload text)`)
   const terminal = fakeTerminal()
@@ -343,6 +343,6 @@ test.each([
   ['send --all --dry-run --set id=1', 'The column must be one of event_type,'],
   ['send --all --dry-run --set headers={} --unset headers', 'headers has more than one new value'],
   ['send --all --dry-run --payload-file missing.json', 'must be a readable UTF-8 file'],
-])('outbox refused %s is a usage error', async (line, message) => {
+])('the command "outbox refused %s" exits with a usage error', async (line, message) => {
   expect(await outbox('refused', ...line.split(' '))).toEqual({ code: 2, out: '', err: containing(message) })
 })

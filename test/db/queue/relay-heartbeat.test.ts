@@ -141,7 +141,7 @@ test.each([
     310,
     ['relay-failing'],
   ],
-] as const)('status reports %s', async (_, schedule, heartbeats, waitedSeconds, causes) => {
+] as const)('outbox status reports %s', async (_, schedule, heartbeats, waitedSeconds, causes) => {
   expect(await diagnoseRelay(schedule, heartbeats, waitedSeconds)).toEqual(causes)
 })
 
@@ -172,7 +172,7 @@ test.each([
     loseLease,
     ['relay-failing'],
   ],
-] as const)('status reports %s while events are late', async (_, schedule, heartbeats, work, causes) => {
+] as const)('outbox status reports %s while events are late', async (_, schedule, heartbeats, work, causes) => {
   await rig.write('E')
   await work()
 

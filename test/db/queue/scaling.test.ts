@@ -50,7 +50,7 @@ test('a reserved slot admits only one helper relay until that helper frees it', 
   expect(await takeSlot('next')).toBe(true)
 })
 
-test('status counts running helper relays and recent restarts', async () => {
+test('outbox status counts running helper relays and recent restarts', async () => {
   await rig.store.recordPass({ id: 'pass', kind: 'relay', totals: null })
   await takeSlot('reserved', { slots: 3 })
   await takeSlot('running', { slots: 3, reservation: 'a' })
@@ -68,7 +68,7 @@ async function holdSnapshot(): Promise<void> {
   await session.query("SELECT 'confidential' FROM outbox.meta")
 }
 
-test('horizon_holders lists a session without its query text for as long as the session holds a snapshot', async () => {
+test('the horizon_holders function lists a session, without its query text, only while it holds a snapshot', async () => {
   // MySQL refreshes its list of transactions only after 100 ms without a reader.
   const polling = { interval: 250 }
   await holdSnapshot()
@@ -83,7 +83,7 @@ test('horizon_holders lists a session without its query text for as long as the 
 })
 
 test.runIf(isPostgres)(
-  'doctor counts an open snapshot as the oldest transaction but ignores a running vacuum',
+  'outbox doctor counts an open snapshot as the oldest transaction but ignores a running vacuum',
   async () => {
     const readOldestSeconds = async () => (await readQueueHealth(rig.executor, 'outbox')).oldestTransactionSeconds
     await holdSnapshot()
@@ -113,7 +113,7 @@ test.runIf(isPostgres)(
 )
 
 test.runIf(isPostgres)(
-  'horizon_holders lists an Aurora reader as a standby but omits the writer instance',
+  'the horizon_holders function lists an Aurora reader that holds back vacuum but omits the writer instance',
   async () => {
     await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
     await rig.query(`CREATE FUNCTION outbox.aurora_replica_status()
@@ -125,27 +125,33 @@ test.runIf(isPostgres)(
   },
 )
 
-test.runIf(isPostgres)('horizon_holders still lists sessions if aurora_replica_status fails', async () => {
-  await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
-  await rig.query('CREATE FUNCTION outbox.aurora_replica_status() RETURNS integer LANGUAGE sql AS $$ SELECT 1 $$')
-  await holdSnapshot()
+test.runIf(isPostgres)(
+  'the horizon_holders function still lists sessions that hold a snapshot if aurora_replica_status fails',
+  async () => {
+    await rig.query('DROP FUNCTION IF EXISTS outbox.aurora_replica_status')
+    await rig.query('CREATE FUNCTION outbox.aurora_replica_status() RETURNS integer LANGUAGE sql AS $$ SELECT 1 $$')
+    await holdSnapshot()
 
-  expect(await findHolder(session.backend)).toMatchObject({ kind: 'session' })
-})
+    expect(await findHolder(session.backend)).toMatchObject({ kind: 'session' })
+  },
+)
 
-test.runIf(isPostgres)('horizon_holders returns partial or no results if its owner is missing privileges', async () => {
-  await rig.query('ALTER FUNCTION outbox.horizon_holders OWNER TO outbox_monitor')
-  await holdSnapshot()
-  expect(await findHolder(session.backend)).toMatchObject({
-    seconds: null,
-    transactions: expect.any(Number) as number,
-  })
+test.runIf(isPostgres)(
+  'the horizon_holders function returns partial or no results instead of failing if its owner is missing privileges',
+  async () => {
+    await rig.query('ALTER FUNCTION outbox.horizon_holders OWNER TO outbox_monitor')
+    await holdSnapshot()
+    expect(await findHolder(session.backend)).toMatchObject({
+      seconds: null,
+      transactions: expect.any(Number) as number,
+    })
 
-  await rig.query('REVOKE SELECT ON pg_stat_activity FROM PUBLIC')
-  expect(await rig.store.horizonHolders(anyAge)).toEqual([])
-})
+    await rig.query('REVOKE SELECT ON pg_stat_activity FROM PUBLIC')
+    expect(await rig.store.horizonHolders(anyAge)).toEqual([])
+  },
+)
 
-test('status skips the check for long-running transactions if an older schema has no horizon_holders function', async () => {
+test('outbox status skips the check for long-running transactions if an older schema has no horizon_holders function', async () => {
   await rig.query('DROP FUNCTION outbox.horizon_holders')
   await rig.query('DROP TABLE outbox.slots')
 

@@ -33,7 +33,7 @@ const readRoutineSource = (name: string) =>
 
 beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
 
-test('a reroute from MAX_SWEPT_SOURCES destinations moves all events in order through the Data API', async () => {
+test('a batched reroute from 100 destinations (MAX_SWEPT_SOURCES) moves all events in order through the Data API', async () => {
   const user = `operator_${randomUUID().slice(0, 8)}`
   if (rig.engine === 'postgres') {
     await rig.query(`CREATE ROLE ${user} LOGIN IN ROLE outbox_operator`)
@@ -118,7 +118,7 @@ describe('a deployment that applies a new route to unrouted events in batches', 
   })
 })
 
-test('reroute_horizon blocks even an unrelated destination if too many events are waiting to be routed', async () => {
+test('the reroute_horizon function holds back even an unrelated destination if too many events await routing', async () => {
   const isMysql = rig.engine === 'mysql'
   const sqlWithLowerLimit = readRoutineSource('reroute_horizon')
     .replace(/reroute_horizon\w*\(/, 'lowered_horizon(')
@@ -295,7 +295,7 @@ describe('with events blocked by a failed event', () => {
     [minDeepEvents - 2, 3],
     [minDeepEvents - 1, 2],
   ])(
-    'status samples the oldest events only if the backlog reaches minDeepEvents (%i due events)',
+    'outbox status analyzes a sample of the backlog only if due plus failed events reach minDeepEvents (%i due)',
     async (due, behind) => {
       await block('k', 3)
       const sampling = withRewrittenSql('LIMIT 50000', 'LIMIT 2')

@@ -56,18 +56,18 @@ describe.each([80, 120])('at %i columns', (width) => {
   })
 })
 
-describe('status', () => {
-  it('lists each state and nonzero count at 80 columns', async () => {
+describe('outbox status', () => {
+  it("prints each destination's state and counts as a list instead of a table in an 80-column terminal", async () => {
     const output = await runAtWidth('status', 80)
 
     expect(output).toMatch(/^billing: delayed\n {2}due: 1,[^]+failed: 1,\s+blocked keys: 1\nbus: up\n {2}due: 0$/m)
   })
 
-  it('omits empty columns at 120 columns', async () => {
+  it('omits empty table columns in a 120-column terminal', async () => {
     expect(await runAtWidth('status', 120)).toMatch(/TIME TO DRAIN +FAILED +BLOCKED KEYS +STATE$/m)
   })
 
-  it.each([undefined, 0, 160])('keeps every column if the width is %s', async (width) => {
+  it.each([undefined, 0, 160])('prints every table column if the terminal width is %s', async (width) => {
     expect(await runAtWidth('status', width)).toMatch(
       /RETRYING +SCHEDULED +FAILED +BLOCKED KEYS +ACKNOWLEDGED +STATE$/m,
     )
@@ -83,6 +83,6 @@ it.each([
   [160, /^ID .* ATTEMPTS\n/],
   [0, /^ID .* ATTEMPTS\n/],
   [undefined, /^ID .* ATTEMPTS +WAITS FOR, LAST ERROR\n/],
-])('list uses the layout for a terminal width of %s', async (width, expected) => {
+])('outbox list prints a table unless the terminal is too narrow for it (width: %s)', async (width, expected) => {
   expect(await runAtWidth('list', width)).toMatch(expected)
 })

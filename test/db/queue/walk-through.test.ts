@@ -89,7 +89,7 @@ test('a rejected event blocks only the later events with the same key', async ()
   expect(await readQueue()).toEqual(['a3, due'])
 })
 
-test('the circuit opens during an outage and closes when a probe is delivered', async () => {
+test("a destination's circuit breaker opens after three failures and closes when a probe event is delivered", async () => {
   await write('e1 e2 e3 e4 e5 e6 e7 e8 e9')
   // When the relay specifies "misses", this backoff is only a proposal. update_circuit() adds up the failures and
   // starts the backoff when there are three.

@@ -171,31 +171,34 @@ describe('operator actions under concurrency', () => {
       ['another reroute', 'to one of its sources'],
       ['a new route', 'to a new source'],
       ['a new route', 'to one of its sources'],
-    ])('preserves order if %s moves an event %s while this reroute is waiting for a lock', async (mover, where) => {
-      const origin = mover === 'a new route' ? {} : { destination: 'a' }
-      const eventIds: string[] = []
-      for (const type of ['Stays', 'Moved', 'Stays']) {
-        eventIds.push(...(await write(type, 'k', 1, origin)))
-      }
-      await write('Moved', null, 1, origin)
+    ])(
+      'preserves order if %s moves an event %s while the unfiltered reroute is waiting for a lock',
+      async (mover, where) => {
+        const origin = mover === 'a new route' ? {} : { destination: 'a' }
+        const eventIds: string[] = []
+        for (const type of ['Stays', 'Moved', 'Stays']) {
+          eventIds.push(...(await write(type, 'k', 1, origin)))
+        }
+        await write('Moved', null, 1, origin)
 
-      const unaffected = [
-        eventIds[0],
-        ...(await write('Stays', null, 1, origin)),
-        ...(await write('Stays', 'other', 1, origin)),
-      ]
-      if (where === 'to one of its sources') {
-        await write('Stays', null, 1, { destination: 'b' })
-      }
-      await rig.configure(['a', 'b', 'c'], [{ eventType: 'Moved', to: 'b' }])
-      const move = () => (mover === 'a new route' ? a.claim('c') : a.act('reroute', { eventType: 'Moved', to: 'b' }))
+        const unaffected = [
+          eventIds[0],
+          ...(await write('Stays', null, 1, origin)),
+          ...(await write('Stays', 'other', 1, origin)),
+        ]
+        if (where === 'to one of its sources') {
+          await write('Stays', null, 1, { destination: 'b' })
+        }
+        await rig.configure(['a', 'b', 'c'], [{ eventType: 'Moved', to: 'b' }])
+        const move = () => (mover === 'a new route' ? a.claim('c') : a.act('reroute', { eventType: 'Moved', to: 'b' }))
 
-      await actAfter(move, 'reroute', { to: 'c' })
-      const first = ids(await drain(rig, 'c'))
-      expect(first).toEqual(expect.arrayContaining(unaffected))
-      await b.act('reroute', { to: 'c' })
-      expect([...first, ...ids(await drain(rig, 'c'))].filter((id) => eventIds.includes(id))).toEqual(eventIds)
-    })
+        await actAfter(move, 'reroute', { to: 'c' })
+        const first = ids(await drain(rig, 'c'))
+        expect(first).toEqual(expect.arrayContaining(unaffected))
+        await b.act('reroute', { to: 'c' })
+        expect([...first, ...ids(await drain(rig, 'c'))].filter((id) => eventIds.includes(id))).toEqual(eventIds)
+      },
+    )
 
     test("moves a key's remaining events if the first is concurrently delivered to one destination", async () => {
       await write('Both', 'k', 2)

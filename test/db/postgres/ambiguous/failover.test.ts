@@ -38,7 +38,7 @@ const moments: readonly (readonly [moment: string, fault: InjectedFault])[] = [
 ]
 
 describe.each(['claim', 'settle'])("a PostgreSQL crash during a relay's %s call", (name) => {
-  it.each(moments)('%s: every event is delivered once and recorded once, in order', async (_, fault) => {
+  it.each(moments)("doesn't lose, duplicate or reorder events if the crash happens %s", async (_, fault) => {
     const queue = new ScriptedPublisher()
     await rig.write(`SELECT 'Made', '{"i": ' || i || '}', 'key-' || i % 9, NULL FROM generate_series(1, 200) i`)
     rig.api.inject({ match: `.${name}(`, fault })
@@ -102,21 +102,24 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
     ['the commit', { operation: 'CommitTransaction' }],
   ]
   describe.each(points)('at %s', (_, rule) => {
-    it.each(moments)('%s: the order is stored once and its event is delivered', async (__, fault) => {
-      const id = randomUUID()
-      rig.api.inject({ ...rule, fault })
+    it.each(moments)(
+      'the business row is stored once and its event is delivered if the crash happens %s',
+      async (__, fault) => {
+        const id = randomUUID()
+        rig.api.inject({ ...rule, fault })
 
-      const ids = await database.transaction(async (tx) => {
-        await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
-        return outbox.write(tx, [{ eventType: 'OrderCreated', orderingKey: id, payload: { id } }])
-      })
-      expect(await rig.api.db.query('SELECT id FROM orders')).toEqual([{ id }])
-      expect(await rig.api.db.query('SELECT id FROM outbox.events')).toEqual(ids.map((event) => ({ id: event })))
+        const ids = await database.transaction(async (tx) => {
+          await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
+          return outbox.write(tx, [{ eventType: 'OrderCreated', orderingKey: id, payload: { id } }])
+        })
+        expect(await rig.api.db.query('SELECT id FROM orders')).toEqual([{ id }])
+        expect(await rig.api.db.query('SELECT id FROM outbox.events')).toEqual(ids.map((event) => ({ id: event })))
 
-      const queue = new ScriptedPublisher()
-      await rig.pass({ publishers: { queue } })
-      expect(queue.acceptedIds()).toEqual(ids)
-    })
+        const queue = new ScriptedPublisher()
+        await rig.pass({ publishers: { queue } })
+        expect(queue.acceptedIds()).toEqual(ids)
+      },
+    )
   })
 
   it('the commit is reported as ambiguous if cleanup deletes the event before the writer can look it up', async () => {

@@ -67,7 +67,7 @@ const points: readonly (readonly [name: string, rule: Omit<FaultRule, 'fault'>])
 
 describe.each(points)('transaction() with a fault at %s', (_, point) => {
   test.each(callFailures.filter(([, { kind }]) => kind !== 'twice'))(
-    'stores the order and its events once if the call %s',
+    'stores the business row and its events once if the call %s',
     async (__, fault) => {
       service.server.inject({ ...point, fault })
       const requests = service.server.requests
@@ -122,7 +122,7 @@ test('a commit that is sent twice is reported as ambiguous if looking up its out
   expect(countTransactions()).toBe(1)
 })
 
-describe('a call that arrives late', () => {
+describe('when a Data API call reaches the database late', () => {
   const holdBack = (rule: Omit<FaultRule, 'fault'>) => {
     let arrive = (): void => undefined
     let onResponse: (lateResponse: ServiceResponse) => void = () => undefined
