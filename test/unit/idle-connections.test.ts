@@ -69,7 +69,7 @@ async function startServer(connect: (endpoint: string) => Send) {
 }
 
 describe.each([
-  ['an AWS destination', connectToQueue],
+  ["an SQS destination's client", connectToQueue],
   ['the Data API client', connectToDataApi],
 ])('%s', (_, connect) => {
   it('keeps a connection that is used every 19 seconds', async () => {

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { mutated, resolveTestProject, withTwin, type Killer } from '../rigs/mutants/mutant.js'
 import { isAssertion, readReport } from '../rigs/mutants/test-run.js'
 
-describe('a mutant', () => {
-  it('has a MySQL variant that applies only its own change and runs the same tests on MySQL', () => {
+describe('a mutant (a deliberate bug for mutation testing)', () => {
+  it('with a mysql property gets a variant that applies only the MySQL edit and runs its tests on MySQL', () => {
     const killer = { file: 'test/db/queue/order.test.ts', test: 't' }
     const mysql = { file: 'src/store/mysql/functions/take.sql', find: 'a', replace: 'b' }
     const change = {

@@ -48,7 +48,7 @@ test('legacy and current consumers never both handle an event after an inbox upg
 test.each([
   ['outbox_inbox', 'outbox.inbox'],
   ['outbox.inbox', 'outbox_inbox'],
-])('an uncommitted record in %s blocks a duplicate in %s until its transaction ends', async (first, second) => {
+])('after a legacy inbox upgrade, an uncommitted row in %s makes a duplicate in %s wait', async (first, second) => {
   const rig = await createConsumerDatabase()
   await migrateInboxWithTakeover(rig.database, rig.context())
   const openSession = await rig.api.db.connect()

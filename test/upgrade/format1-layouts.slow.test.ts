@@ -53,7 +53,7 @@ test("another installation's legacy outbox is upgraded only with takeOverFrom", 
   })
 })
 
-test('a mismatched installation name is rejected without creating a second outbox', async () => {
+test('upgrading a legacy outbox under another installation name fails without creating a second outbox', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.write('waiting')
 
@@ -82,7 +82,7 @@ test('unrelated tables named outbox and outbox_inbox are not mistaken for legacy
   expect(await rig.column('SELECT tableoid::regclass::text FROM outbox')).toEqual(['outbox'])
 })
 
-test("a migration does not read another user's tables, which could run that user's functions", async () => {
+test("a migration does not read another user's legacy outbox, which could run that user's functions", async () => {
   const rig = await Format1Rig.withOutbox()
   const master = await rig.createUser('master')
   await rig.query(`ALTER ROLE ${master} CREATEROLE; ALTER DATABASE ${rig.api.database} OWNER TO ${master};
@@ -117,7 +117,7 @@ test('a legacy outbox upgraded without routes delivers in order once routes are 
   expect(await rig.deliver()).toEqual(deliverable)
 })
 
-test('the first deployment after a CLI upgrade of a legacy outbox still requires create.naming', async () => {
+test('the first deployment after a CLI upgrade of a legacy outbox fails if a bus omits create.naming', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.write('waiting')
   await rig.migrate({}, { routing: undefined, installation: undefined })
@@ -130,7 +130,7 @@ test('the first deployment after a CLI upgrade of a legacy outbox still requires
   expect(await rig.migrate({}, { undecidedBuses: ['added-later'] })).toMatchObject({ takenOver: [] })
 })
 
-test('a legacy outbox is left unchanged if create.naming is missing or objects are incompatible', async () => {
+test('a legacy outbox keeps working if missing settings or custom SQL objects block its upgrade', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.write('waiting')
 

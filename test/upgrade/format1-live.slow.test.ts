@@ -209,7 +209,7 @@ test.each(['crash', 'lost reply'])(
   },
 )
 
-test('upgrading a large legacy outbox copies rows in batches without delivering them early', async () => {
+test('upgrading a large legacy outbox copies rows in batches and delivers none until all are copied', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
   await rig.query(`${format1.inboxSql({ schema: 'public' })}

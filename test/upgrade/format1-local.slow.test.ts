@@ -21,7 +21,7 @@ async function query(url: string, sql: string): Promise<unknown[]> {
   }
 }
 
-test("local --data delivers a legacy outbox's pending events and a later insert in order", async () => {
+test("outbox local --data delivers a legacy outbox's pending events and a later insert in order", async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-format1-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   await chmod(folder, 0o755)
@@ -52,7 +52,7 @@ test("local --data delivers a legacy outbox's pending events and a later insert 
   }
 })
 
-test('legacy SQL works on a fresh local stack without reserving the table name "outbox"', async () => {
+test('a fresh local stack supports legacy SQL yet lets a service create its own "outbox" table', async () => {
   const stack = await startLocalStack({ port: 0, relays: 0 })
   onTestFinished(() => stack.stop())
   const url = stack.description.databaseUrl

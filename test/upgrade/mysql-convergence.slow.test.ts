@@ -76,7 +76,7 @@ test('the migrator restores the missing trigger_version and meta rows', async ()
   expect(await doctor(schema)).toMatchObject({ ok: true })
 })
 
-test('a future upgrade of a table, a routine and the trigger can be interrupted at any statement', async () => {
+test('writes keep working if an upgrade to a simulated future release is interrupted at any statement', async () => {
   const schema = await install()
   const writer = await memberOf('outbox_writer')
   await query(`CREATE TRIGGER ${schema}.enqueue_audit AFTER INSERT ON ${schema}.events FOR EACH ROW DO 0`)
@@ -177,7 +177,7 @@ test('an upgrade keeps old routines, granting them to shared roles only if share
   expect(await query(`SELECT min_relay_version FROM ${schema}.meta`)).toEqual([{ min_relay_version: '0.1.0' }])
 })
 
-test('the suggested fix converts 0.1.0 routines installed from a latin1 database to utf8mb4', async () => {
+test("the migrator's suggested fix converts release 0.1.0's latin1 routines to utf8mb4", async () => {
   const [service, schema] = [rig.newSchema(), rig.newSchema()]
   await api.query(`CREATE DATABASE ${service} CHARACTER SET latin1`)
   const latin1 = mysqlCalls(await api.connect({ database: service }))

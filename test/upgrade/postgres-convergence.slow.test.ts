@@ -53,7 +53,7 @@ test('the migrator restores revoked grants and keeps grants to other roles', asy
   expect(await query(`SELECT place FROM ${schema}.routes`, writer)).toEqual([])
 })
 
-test('an upgrade does not wait for an old snapshot that never touched the outbox', async () => {
+test('an upgrade does not wait for an open REPEATABLE READ transaction that never touched the outbox', async () => {
   const schema = newSchema()
   await runScript(released.schemaSql({ schema }))
   const report = await api.db.connect()

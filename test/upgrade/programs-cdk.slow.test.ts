@@ -54,7 +54,7 @@ function createStack(release: typeof current, json: unknown): current.OutboxRela
 
 describe('the configuration files of release 6b76a10', () => {
   it.each(readdirSync(path.join(firstRelease, 'examples/config')))(
-    '%s synthesizes unchanged and keeps its logical IDs',
+    "%s still synthesizes with the same logical IDs for stateful resources except the canary's",
     (file) => {
       const json = readJson(`examples/config/${file}`)
       // The canary is now disabled by default, which removes its secret and log group.
@@ -87,7 +87,7 @@ describe('the configuration files of release 6b76a10', () => {
   })
 })
 
-describe('an app with the construct of release 6b76a10', () => {
+describe('a CDK app written for release 6b76a10 that uses the current construct', () => {
   function createOutbox({ OutboxRelay, OutboxDestination }: typeof current): current.OutboxRelay {
     const stack = new Stack(newApp(), 'Shop')
     const outbox = new OutboxRelay(stack, 'Outbox', {

@@ -94,11 +94,11 @@ function getResourceIdentities(stack: Stack): Record<string, unknown[]> {
 
 const newApp = (): App => createApp(mkdtempSync(path.join(scratch, 'app-')), context)
 
-describe.each(Object.entries(releases))('a %s stack', (_, released) => {
+describe.each(Object.entries(releases))('a CDK stack from release %s', (_, released) => {
   it.each([
-    ['consumers', createConsumerStack, 6],
-    ['created destinations', createDestinationStack, 4],
-  ])('with %s upgrades without replacing a queue, an alarm or a filter', (__, define, queues) => {
+    ['ConsumerQueue constructs', createConsumerStack, 6],
+    ['destinations that use the create option', createDestinationStack, 4],
+  ])('with %s upgrades without replacing a queue, alarm, rule or subscription', (__, define, queues) => {
     const [before = {}, after] = [released, current].map((release) => getResourceIdentities(define(release, newApp())))
 
     expect(Object.values(before).filter(([type]) => type === 'AWS::SQS::Queue').length).toBeGreaterThanOrEqual(queues)
@@ -161,10 +161,14 @@ function encryptAll(stack: Stack, keyArn: string): void {
 }
 
 it.each<[string, Customization, string[]]>([
-  ['the defaults', () => undefined, []],
-  ['an imported KMS key', (stack) => encryptAll(stack, 'arn:aws:kms:eu-central-1:111122223333:key/shop'), []],
+  ['adds no warning with the defaults', () => undefined, []],
   [
-    'a KMS key whose policy allows the AWS services',
+    'adds no warning for an imported KMS key',
+    (stack) => encryptAll(stack, 'arn:aws:kms:eu-central-1:111122223333:key/shop'),
+    [],
+  ],
+  [
+    'adds no warning for a KMS key whose policy allows the AWS services',
     (stack) => {
       const key = new Key(stack, 'Key')
       for (const name of ['events', 'sns', 'cloudwatch']) {
@@ -175,17 +179,17 @@ it.each<[string, Customization, string[]]>([
     [],
   ],
   [
-    'a KMS key whose policy allows no AWS services',
+    'warns about a KMS key whose policy allows no AWS services',
     (stack) => encryptAll(stack, new Key(stack, 'Key').keyArn),
     ['alarmTopicKey', 'consumerQueueKey'],
   ],
   [
-    "an alarm on another account's queue",
+    "warns about an alarm on another account's queue",
     (stack, outbox) =>
       outbox.addDeadLetterAlarm('bus', Queue.fromQueueArn(stack, 'Far', 'arn:aws:sqs:eu-central-1:444455556666:dead')),
     ['queueOutOfSight'],
   ],
-])('a 0.7.0 app with %s keeps its resources and gets only the relevant warnings', (_, customize, warnings) => {
+])('upgrading a CDK app from 0.7.0 keeps its resources and %s', (_, customize, warnings) => {
   const [before, after] = [createShopStack(releases['0.7.0'], customize), createShopStack(current, customize)]
 
   expect(getResourceIdentities(after)).toMatchObject(getResourceIdentities(before))
@@ -204,7 +208,7 @@ function findResources(stack: Stack, type: string): unknown {
   )
 }
 
-it.each(['0.8.0', '0.9.0'] as const)('a %s app keeps its resources and alarms without warnings', (version) => {
+it.each(['0.8.0', '0.9.0'] as const)('upgrading a CDK app from %s keeps its resources without warnings', (version) => {
   const customize: Customization = (stack, outbox) => outbox.addLagAlarm('bus', new Queue(stack, 'WithoutDeadLetters'))
   const [before, after] = [createShopStack(releases[version], customize), createShopStack(current, customize)]
 

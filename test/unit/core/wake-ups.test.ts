@@ -7,11 +7,16 @@ const newRoleMessage = 'The execution role you provide must allow AWS EventBridg
 
 /** Each row specifies the second when scheduling starts and the minutes requested from Scheduler. */
 it.each([
-  { title: 'uses the next minute', atSeconds: 49, minutes: [1] },
+  { title: 'uses the next full minute if that is 11 s away', atSeconds: 49, minutes: [1] },
   { title: 'skips a minute that is under 10 s away', atSeconds: 51, minutes: [2] },
-  { title: 'retries if its minute has begun', atSeconds: 49, callSeconds: 12, minutes: [1, 2] },
   {
-    title: 'waits until a new role is accepted',
+    title: 'also schedules the following minute if the requested minute begins during the call',
+    atSeconds: 49,
+    callSeconds: 12,
+    minutes: [1, 2],
+  },
+  {
+    title: 'retries until EventBridge Scheduler can assume a new role',
     atSeconds: 40,
     error: newRoleMessage,
     untilSeconds: 75,
@@ -19,7 +24,7 @@ it.each([
   },
   { title: 'retries after throttling', atSeconds: 0, error: 'Rate exceeded', untilSeconds: 1, minutes: [1] },
   {
-    title: 'reports a persistent error',
+    title: 'emits WakeUpsFailed after a persistent error',
     atSeconds: 0,
     error: 'Denied',
     untilSeconds: 5,
@@ -27,7 +32,7 @@ it.each([
     fails: true,
   },
   {
-    title: 'gives up at its deadline',
+    title: 'fails if EventBridge Scheduler still cannot assume the role at the deadline',
     atSeconds: 0,
     error: newRoleMessage,
     untilSeconds: 46,
@@ -35,7 +40,7 @@ it.each([
     fails: true,
   },
 ])(
-  'scheduling a wake-up $title',
+  'scheduling an on-demand relay run $title',
   async ({ atSeconds, callSeconds = 0, error, untilSeconds = 0, minutes, fails = false }) => {
     const clock = new SimulatedClock()
     const [requestedMinutes, metrics] = [new Set<number>(), [] as string[]]

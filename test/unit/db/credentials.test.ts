@@ -8,7 +8,7 @@ test.each([
   ['postgres://app@db/shop', 'from-pgpassword'],
   ['mysql://app@db/shop', 'from-mysql-pwd'],
   ['postgres://app:from-url@db/shop', 'from-url'],
-])('%s uses the password %s if both password variables are set', async (url, password) => {
+])('the database URL %s uses the password "%s" if PGPASSWORD and MYSQL_PWD are set', async (url, password) => {
   vi.stubEnv('PGPASSWORD', 'from-pgpassword')
   vi.stubEnv('MYSQL_PWD', 'from-mysql-pwd')
 

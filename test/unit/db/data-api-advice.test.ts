@@ -4,7 +4,7 @@ import { suggestFix } from '../../../src/db/data-api/advice.js'
 const target = { resourceArn: 'arn:cluster', secretArn: 'arn:secret', database: 'orders' }
 const noCodes = { sqlState: undefined, errorNumber: undefined }
 
-test('the Data API\'s "Multistatements" error gets the same advice as MySQL error 1295', () => {
+test('the Data API\'s "Multistatements" error gets the advice for a statement that MySQL cannot prepare', () => {
   const advice = suggestFix('ValidationException', "Multistatements aren't supported.", noCodes, target)
 
   expect(advice).toContain(suggestFix('DatabaseErrorException', '', { sqlState: 'HY000', errorNumber: 1295 }, target))

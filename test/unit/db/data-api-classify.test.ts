@@ -17,7 +17,7 @@ const classify = (error: unknown): string => {
   return `${failure.error.kind}, ${failure.pace}`
 }
 
-describe("classification by the service's error name", () => {
+describe('classifying a Data API error by its name', () => {
   test.each([
     ['DatabaseResumingException', 400, 'not-executed, resuming'],
     ['DatabaseUnavailableException', 504, 'ambiguous, backoff'],
@@ -45,7 +45,7 @@ describe("classification by the service's error name", () => {
     ['SomethingNewException', 429, 'not-executed, backoff'],
     ['SyntaxError', 502, 'ambiguous, backoff'],
     ['SyntaxError', 200, 'ambiguous, backoff'],
-  ])('%s (%i) is classified as %s', (name, status, expected) => {
+  ])('%s (HTTP %i) gets the failure kind and retry mode "%s"', (name, status, expected) => {
     expect(classify(createError(name, '', status))).toBe(expected)
   })
 })
@@ -57,12 +57,12 @@ const { CLOCK_SKEW_ERROR_CODES, THROTTLING_ERROR_CODES, TRANSIENT_ERROR_CODES } 
   string[]
 >
 
-describe('an error that the SDK would retry', () => {
+describe('a Data API error that the AWS SDK would retry', () => {
   test.each(THROTTLING_ERROR_CODES)('%s is classified as not executed and retried with backoff', (name) => {
     expect(classify(createError(name))).toBe('not-executed, backoff')
   })
 
-  test.each(TRANSIENT_ERROR_CODES)('%s is classified as ambiguous', (name) => {
+  test.each(TRANSIENT_ERROR_CODES)('%s is classified as ambiguous (possibly executed)', (name) => {
     // The client raises a TimeoutError itself, so it has no status.
     expect(classify(createError(name, '', name === 'TimeoutError' ? null : 400))).toBe('ambiguous, backoff')
   })
@@ -81,25 +81,25 @@ describe('an error that the SDK would retry', () => {
   })
 })
 
-describe('classification of network errors', () => {
+describe('classifying a Data API network or client error', () => {
   test.each([
     [
-      'a refused connection',
+      'a refused connection counts as not executed',
       createError('Error', 'connect ECONNREFUSED', null, { code: 'ECONNREFUSED', syscall: 'connect' }),
       'not-executed, backoff',
     ],
     [
-      'an unknown host',
+      'an unknown host counts as not executed',
       createError('Error', 'getaddrinfo ENOTFOUND', null, { code: 'ENOTFOUND' }),
       'not-executed, backoff',
     ],
     [
-      'a timeout while connecting',
+      'a timeout while connecting counts as not executed',
       createError('TimeoutError', 'connect ETIMEDOUT', null, { code: 'ETIMEDOUT', syscall: 'connect' }),
       'not-executed, backoff',
     ],
     [
-      "the client's own connection timeout",
+      "the client's own connection timeout counts as not executed",
       createError(
         'TimeoutError',
         'the request socket did not establish a connection with the server within 3000 ms',
@@ -108,47 +108,63 @@ describe('classification of network errors', () => {
       'not-executed, backoff',
     ],
     [
-      'a connection reset',
+      'a connection reset counts as possibly executed',
       createError('TimeoutError', 'socket hang up', null, { code: 'ECONNRESET' }),
       'ambiguous, backoff',
     ],
-    ['a broken pipe', createError('TimeoutError', 'write EPIPE', null, { code: 'EPIPE' }), 'ambiguous, backoff'],
     [
-      'a request timeout',
+      'a broken pipe counts as possibly executed',
+      createError('TimeoutError', 'write EPIPE', null, { code: 'EPIPE' }),
+      'ambiguous, backoff',
+    ],
+    [
+      'a request timeout counts as possibly executed',
       createError('TimeoutError', 'exceeded requestTimeout', null, { code: 'ETIMEDOUT' }),
       'ambiguous, backoff',
     ],
-    ['a call aborted at its deadline', createError('AbortError', 'Request aborted', null), 'ambiguous, backoff'],
     [
-      'a TLS decryption failure',
+      'a call aborted at its deadline counts as possibly executed',
+      createError('AbortError', 'Request aborted', null),
+      'ambiguous, backoff',
+    ],
+    [
+      'a TLS decryption failure counts as possibly executed',
       createError('Error', 'bad record mac', null, { code: 'ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC' }),
       'ambiguous, backoff',
     ],
-    ['a failed fetch', createError('TypeError', 'fetch failed', null), 'ambiguous, backoff'],
     [
-      'a port without TLS',
+      'a failed fetch counts as possibly executed',
+      createError('TypeError', 'fetch failed', null),
+      'ambiguous, backoff',
+    ],
+    [
+      'a port without TLS is a permanent failure',
       createError('Error', 'wrong version number', null, { code: 'ERR_SSL_WRONG_VERSION_NUMBER' }),
       'permanent, never',
     ],
-    ['a truncated response', createError('Error', 'aborted', 200, { code: 'ECONNRESET' }), 'ambiguous, backoff'],
     [
-      'an untrusted certificate',
+      'a truncated response counts as possibly executed',
+      createError('Error', 'aborted', 200, { code: 'ECONNRESET' }),
+      'ambiguous, backoff',
+    ],
+    [
+      'an untrusted certificate is a permanent failure',
       createError('Error', 'self-signed certificate', null, { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' }),
       'permanent, never',
     ],
     [
-      'missing credentials',
+      'missing credentials are a permanent failure',
       createError('CredentialsProviderError', 'Could not load credentials', null),
       'permanent, never',
     ],
-    ['a missing region', createError('Error', 'Region is missing', null), 'permanent, never'],
-    ['a thrown string', 'text', 'permanent, never'],
-  ])('determines whether the request may have been sent: %s', (_what, error, expected) => {
+    ['a missing region is a permanent failure', createError('Error', 'Region is missing', null), 'permanent, never'],
+    ['a thrown string is a permanent failure', 'text', 'permanent, never'],
+  ])('%s', (_what, error, expected) => {
     expect(classify(error)).toBe(expected)
   })
 })
 
-describe('classification by SQLSTATE', () => {
+describe('classifying a Data API error by its database error code', () => {
   test.each([
     ['40001', 'rolled-back, backoff'],
     ['40P01', 'rolled-back, backoff'],
@@ -171,14 +187,14 @@ describe('classification by SQLSTATE', () => {
     ['42P01', 'permanent, never'],
     ['42501', 'permanent, never'],
     ['42601', 'permanent, never'],
-  ])('%s is classified as %s', (state, expected) => {
+  ])('SQLSTATE %s gets the failure kind and retry mode "%s"', (state, expected) => {
     const failure = classifyFailure(createError('DatabaseErrorException', `ERROR: said so; SQLState: ${state}`), target)
 
     expect(`${failure.error.kind}, ${failure.pace}`).toBe(expected)
     expect(failure.error.sqlState).toBe(state)
   })
 
-  test('MySQL lock errors are recognized by their error numbers', () => {
+  test('MySQL timeouts and deadlocks count as rolled back and retryable', () => {
     expect(
       classify(createError('DatabaseErrorException', 'Lock wait timeout exceeded; Error code: 1205; SQLState: HY000')),
     ).toBe('rolled-back, backoff')
@@ -194,7 +210,7 @@ describe('classification by SQLSTATE', () => {
   })
 })
 
-describe('classification by the message text', () => {
+describe('classifying a Data API error by its message', () => {
   test.each([
     ['DatabaseErrorException', 'Database returned more than the allowed response size limit', 'oversize, never'],
     ['BadRequestException', 'Database response exceeded size limit', 'oversize, never'],
@@ -206,12 +222,12 @@ describe('classification by the message text', () => {
     ['DatabaseErrorException', 'Transaction is still running a query.', 'not-executed, backoff'],
     ['BadRequestException', 'Communications link failure', 'ambiguous, backoff'],
     ['ValidationException', "Multistatements aren't supported.", 'permanent, never'],
-  ])('%s with the message "%s" is classified as %s', (name, message, expected) => {
+  ])('%s with the message "%s" gets the failure kind and retry mode "%s"', (name, message, expected) => {
     expect(classify(createError(name, message))).toBe(expected)
   })
 })
 
-test('errors recorded on Aurora are classified as permanent, except for the known special cases', () => {
+test('errors recorded on Aurora are permanent except for secret, size, transaction and transient errors', () => {
   const classified = facts.flatMap(({ id, steps, answer }) =>
     (steps?.map((step) => step.expect) ?? [answer]).flatMap((observation) =>
       observation?.error === undefined
@@ -253,7 +269,7 @@ test('errors recorded on Aurora are classified as permanent, except for the know
   })
 })
 
-describe('one-line error messages', () => {
+describe('Data API error messages', () => {
   const formatMessage = (error: unknown): string => classifyFailure(error, target).error.message
 
   test('the error for a missing table names the database to migrate', () => {
@@ -340,7 +356,7 @@ describe('one-line error messages', () => {
     ],
     ['ERROR: the transaction is still running a query of yours; SQLState: P0001', 'P0001', undefined],
     ["Database error code: 1062. Message: Duplicate entry '1' for key 'k'", undefined, 1062],
-  ])('user data that resembles a retryable error is ignored in: %s', (message, sqlState, errorNumber) => {
+  ])('only the real error code is used to classify "%s" as permanent', (message, sqlState, errorNumber) => {
     const { error } = classifyFailure(createError('DatabaseErrorException', message), target)
 
     expect(error).toMatchObject({ kind: 'permanent', sqlState, errorNumber })

@@ -127,7 +127,7 @@ describe('a Data API call', () => {
   })
 })
 
-describe('retry delays', () => {
+describe('Data API retry delays', () => {
   test('grow exponentially up to 5 s', async () => {
     const { slept } = await send([createServiceError('ThrottlingException')], { forever: true, random: 1 })
 
@@ -165,12 +165,12 @@ describe('retry delays', () => {
   })
 })
 
-describe('the deadline', () => {
+describe("a Data API call's deadline", () => {
   test('prevents any attempt once it has passed', async () => {
     expect(await send([null], { deadlineMs: 0 })).toMatchObject({ outcome: 'not-executed', sendings: 0 })
   })
 
-  test('aborts a running call with an ambiguous error', async () => {
+  test('aborts a running call and reports its outcome as ambiguous', async () => {
     const clock = new TestClock()
     const call = (signal: AbortSignal): Promise<never> =>
       new Promise((_, reject) =>
@@ -196,7 +196,7 @@ describe('the deadline', () => {
   })
 })
 
-describe('after an ambiguous attempt', () => {
+describe('after a Data API attempt that may have been executed', () => {
   test.each([
     ['a permanent failure', sqlError('23505')],
     ['an access denial', createServiceError('AccessDeniedException', '', 403)],

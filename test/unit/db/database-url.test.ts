@@ -25,7 +25,7 @@ test.each([
   ['postgis://app:pw@db?dbname=shop', { engine: 'postgres', database: 'shop', warning: undefined }],
   ['postgres://app:pw@db/shop?options=-c+search_path%3Dshop', { options: '-c search_path=shop' }],
   ['postgres://app:pw@db/shop?options=-c%20timezone%3D+02', { options: '-c timezone=+02' }],
-])('parses the URL %j', (text, expected) => {
+])('parseDatabaseUrl reads the connection settings from %j', (text, expected) => {
   const url = parseDatabaseUrl(text)
 
   expect(url).toMatchObject(expected)
@@ -52,7 +52,7 @@ test.each([
   ['localhost/shop?ssl={"rejectUnauthorized":true}', 'verify-full'],
   ['localhost/shop?ssl=%7B%22rejectUnauthorized%22%3A%20false%7D', 'no-verify'],
   ['localhost/shop?ssl={}', 'verify-full'],
-])('%s has the TLS mode %s', (rest, mode) => {
+])('the database URL mysql://app@%s uses the TLS mode %s', (rest, mode) => {
   expect(parseDatabaseUrl(`mysql://app@${rest}`).sslMode).toBe(mode)
 })
 
@@ -65,7 +65,7 @@ test.each([
   ['postgres://app@db/shop?sslcrl=list.pem', 'has the unsupported parameter sslcrl'],
   ['postgres://app@db/shop?auth=aws', 'has auth=aws; allowed: password, iam'],
   ['postgres://app@db/shop?auth=iam&sslmode=disable', 'has sslmode=disable, but auth=iam needs TLS'],
-])('rejects the URL %s', (text, problem) => {
+])('--database-url %s is rejected as invalid', (text, problem) => {
   expect(() => parseDatabaseUrl(text, '--database-url')).toThrow(`--database-url ${problem}`)
 })
 
@@ -97,7 +97,7 @@ test.each([
   ['postgres://app:s3cret@db/shop?schema=a?sslmode=require', 'has a misplaced parameter'],
   ['postgres://app:s3cret@db:PORT/shop', 'has a non-numeric port'],
   ['postgres://app:s3cret/shop', 'or is missing "@host"'],
-])('names the mistake in %j, without its password', (text, mistake) => {
+])('the invalid database URL %j is rejected with an error that names the mistake', (text, mistake) => {
   expect(() => parseDatabaseUrl(text)).toThrow(mistake)
   expect(() => parseDatabaseUrl(text)).not.toThrow('s3')
 })
@@ -121,11 +121,11 @@ test.each([
   ['mysql://app@db/shop?options=x&port=1&port=2&user=&compress', 'options, port, user, compress'],
   ['mysql://db/shop?user=app&password=a&b=c', 'number 3 (after password)'],
   ['postgres://app@db/shop?sslmode=require&ssl=true&sslaccept=strict&sslmode=require&options=x', undefined],
-])('warns about exactly the ignored parameters in %s', (text, ignored) => {
+])('parseDatabaseUrl warns about exactly those parameters that it ignores, if any, in %s', (text, ignored) => {
   expect(parseDatabaseUrl(text).warning?.split('ignores: ')[1]).toBe(ignored)
 })
 
-test('any password parses when percent-encoded and never leaks when unencoded', () => {
+test('any password in a database URL parses when percent-encoded and never leaks when unencoded', () => {
   const inspectResult = (text: string): string => {
     try {
       return inspect(parseDatabaseUrl(text))
@@ -145,7 +145,7 @@ test('any password parses when percent-encoded and never leaks when unencoded', 
   )
 })
 
-test('trusts the RDS and RDS Proxy certificate authorities for an RDS host', async () => {
+test('a connection to an RDS host trusts the RDS and RDS Proxy certificate authorities', async () => {
   const tls = await readTlsOptions(parseDatabaseUrl('postgres://shop.example.eu-west-1.rds.amazonaws.com/shop'))
   const subjects = (tls?.ca as string[]).map((pem) => new X509Certificate(pem).subject).join()
 
@@ -156,7 +156,7 @@ test('trusts the RDS and RDS Proxy certificate authorities for an RDS host', asy
 test.each([
   ['missing.pem', 'cannot be read (ENOENT)'],
   ['package.json', 'is not in PEM format'],
-])('rejects sslrootcert=%s', async (file, problem) => {
+])('sslrootcert=%s is rejected because it is not a readable PEM file', async (file, problem) => {
   await expect(readTlsOptions(parseDatabaseUrl(`mysql://db?sslrootcert=${file}`))).rejects.toThrow(
     `"${file}", which ${problem}`,
   )

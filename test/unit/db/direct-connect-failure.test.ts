@@ -17,7 +17,7 @@ it.each([
   ['mysql', '42000', 1044, 'or omit the database from the URL'],
   ['postgres', '42501', undefined, 'that the user has permission to connect to it'],
 ])(
-  "suggests checking the URL's database instead of migrating after %s error %s %s",
+  "the advice for the %s connection error %s (number %s) is to check the URL's database, not to migrate",
   async (scheme, sqlState, errorNumber, advice) => {
     const error = classifyError(scheme, new ServerError('refused', { sqlState, errorNumber }))
     const expectation = { relayVersion: '0.2.0', installation: 'shop', schema: 'outbox' }
@@ -30,7 +30,7 @@ it.each([
 it.each([
   ['Server requested authentication using mysql_clear_password, which sends the password in plaintext', 'add auth=iam'],
   ['Server requests authentication using unknown plugin authentication_kerberos_client.', 'caching_sha2_password'],
-])('does not retry an authentication method that mysql2 rejects: %s', (message, advice) => {
+])('connecting fails permanently with advice if the mysql2 driver reports "%s"', (message, advice) => {
   const error = classifyError('mysql', new Error(message))
 
   expect(error.kind).toBe('permanent')
@@ -42,12 +42,15 @@ it.each([
   ['Account is locked', 3118, 'HY000', 'permanent', 'never'],
   ['Too many connections', 1040, undefined, 'not-executed', 'backoff'],
   ['the database system is starting up', undefined, '57P03', 'not-executed', 'backoff'],
-])('classifies the login error "%s"', (message, errorNumber, sqlState, kind, pace) => {
-  const url = parseDatabaseUrl('mysql://localhost/shop')
-  const target = { url, credentials: createCredentials(url, 'secret') }
+])(
+  'a database login is retried only if its error can be temporary ("%s")',
+  (message, errorNumber, sqlState, kind, pace) => {
+    const url = parseDatabaseUrl('mysql://localhost/shop')
+    const target = { url, credentials: createCredentials(url, 'secret') }
 
-  expect(classifyConnectFailure(new ServerError(message, { errorNumber, sqlState }), target)).toMatchObject({
-    error: { kind },
-    pace,
-  })
-})
+    expect(classifyConnectFailure(new ServerError(message, { errorNumber, sqlState }), target)).toMatchObject({
+      error: { kind },
+      pace,
+    })
+  },
+)

@@ -73,20 +73,20 @@ describe('a statement through the Data API', () => {
     ['an HTML error page from a gateway', { answer: '<html>bad gateway</html>', status: 502 }],
   ]
 
-  test.each(ambiguousFailures)('is retried after %s if it is repeatable', async (_what, failure) => {
+  test.each(ambiguousFailures)('is retried after %s if the statement is marked repeatable', async (_what, failure) => {
     const database = await startDatabase(failure, done)
 
     expect(await database.execute(select)).toMatchObject({ updatedRows: 1, repeated: true })
   })
 
-  test.each(ambiguousFailures)('fails as ambiguous after %s if it is not repeatable', async (_what, failure) => {
+  test.each(ambiguousFailures)('fails as ambiguous after %s unless marked repeatable', async (_what, failure) => {
     const database = await startDatabase(failure, done)
 
     await expect(database.execute(insert)).rejects.toMatchObject({ code: 'Sql', kind: 'ambiguous' })
     expect(listOperations()).toEqual(['Execute'])
   })
 
-  test('waits for a resuming database, even if it is not repeatable', async () => {
+  test('waits for a resuming database even if the statement is not marked repeatable', async () => {
     const database = await startDatabase(resuming, resuming, resuming, done)
 
     expect(await database.execute(insert)).toMatchObject({ updatedRows: 1, repeated: false })
@@ -128,7 +128,7 @@ describe('a statement through the Data API', () => {
   })
 })
 
-describe('an SDK client', () => {
+describe('an RDSDataClient passed to createDataApiDatabase', () => {
   test('is rejected before anything is sent if its maxAttempts is above 1', async () => {
     await startDatabase(done)
     const retryingClient = new RDSDataClient({ endpoint: server!.endpoint, region: 'us-east-1', credentials })
@@ -161,7 +161,7 @@ describe('an SDK client', () => {
   })
 })
 
-describe('beginning a transaction', () => {
+describe('beginning a Data API transaction', () => {
   test('is retried if the database is resuming or unavailable or the connection is reset', async () => {
     const database = await startDatabase(resuming, 'reset', unavailable, begun)
 
@@ -169,7 +169,7 @@ describe('beginning a transaction', () => {
   })
 })
 
-describe('inside a transaction', () => {
+describe('inside a Data API transaction', () => {
   test('concurrent calls run one at a time, in order', async () => {
     const database = await startDatabase(begun, done)
     const tx = await database.begin()
@@ -258,7 +258,7 @@ describe('inside a transaction', () => {
   })
 })
 
-describe('a commit', () => {
+describe('a Data API commit', () => {
   test('succeeds if the retry after a lost response succeeds', async () => {
     const database = await startDatabase(begun, 'reset', { answer: { transactionStatus: 'Transaction Committed' } })
     const tx = await database.begin()
@@ -315,7 +315,7 @@ describe('a commit', () => {
   })
 })
 
-describe('a rollback', () => {
+describe('a Data API rollback', () => {
   test('reports an unknown outcome instead of throwing if the database is unavailable', async () => {
     const database = await startDatabase(begun, unavailable)
     const tx = await database.begin()

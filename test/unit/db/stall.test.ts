@@ -27,7 +27,7 @@ const fail = (): Promise<never> =>
   Promise.reject(new SqlError('rolled-back', 'the disk is full', { errorName: 'DatabaseError' }))
 
 it.each([0, 0.3, 0.999])(
-  'a call that keeps failing is logged within 5 s and then at most every 10 s (jitter %d)',
+  'a database call that keeps failing is logged within 5 s and at most six times per minute (jitter %d)',
   async (jitter) => {
     const { logs, ended } = start(fail, jitter)
 
@@ -38,7 +38,7 @@ it.each([0, 0.3, 0.999])(
   },
 )
 
-it('a failure is not logged if the next attempt succeeds', async () => {
+it('a failed database call is not logged if the next attempt succeeds', async () => {
   let attempts = 0
   const { logs, ended } = start(() => (++attempts === 1 ? fail() : Promise.resolve()))
 
@@ -47,7 +47,7 @@ it('a failure is not logged if the next attempt succeeds', async () => {
   expect(logs).toEqual([])
 })
 
-it('a call without a response is logged after 3 s without shortening its timeout', async () => {
+it('a database call without a response is logged after 3 s but keeps its 45 s timeout', async () => {
   let signal: AbortSignal | undefined
   const { clock, logs } = start((callSignal) => new Promise(() => (signal = callSignal)))
   const advance = (ms: number): Promise<void> => {

@@ -3,14 +3,17 @@ import { toEventRow } from '../../../src/client/writer/validate-event.js'
 import { writesEvents } from '../../../src/db/data-api/writes-events.js'
 import { writingOn } from '../../../src/store/writing.js'
 
-test.each(Object.entries(writingOn))("writesEvents recognizes the writer's statement on %s", async (_, writing) => {
-  const sent: string[] = []
-  const run = ({ sql }: { sql: string }) => Promise.resolve([{ id: 'a', xid: '1', server: String(sent.push(sql)) }])
+test.each(Object.entries(writingOn))(
+  "writesEvents returns true for the writer library's SQL on %s",
+  async (_, writing) => {
+    const sent: string[] = []
+    const run = ({ sql }: { sql: string }) => Promise.resolve([{ id: 'a', xid: '1', server: String(sent.push(sql)) }])
 
-  await writing.insertEvents(run, [toEventRow({ eventType: 'A', payload: {} }, 'a')], 'shop_2')
+    await writing.insertEvents(run, [toEventRow({ eventType: 'A', payload: {} }, 'a')], 'shop_2')
 
-  expect(sent.map(writesEvents)).toEqual([true])
-})
+    expect(sent.map(writesEvents)).toEqual([true])
+  },
+)
 
 test.each([
   ['insert into "outbox"."events" ("event_type") values (:1)', true],

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { buildSdkClientDefaults } from '../../../src/destinations/shared/client-defaults.js'
 import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
 
-it('destinations with the same endpoint share a connection', async () => {
+it('two SQS destinations with the same endpoint share one HTTPS connection', async () => {
   const authority = await createCertificateAuthority()
   const ports = new Set<number | undefined>()
   const server = createServer(await authority.issue(), (request, response) => {

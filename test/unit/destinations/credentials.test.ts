@@ -38,12 +38,12 @@ describe('an invalid destination', () => {
     ],
     ['a URL without a scheme', { ...webhook, url: 'example.com/private' }, 'Received: "example.com/***"'],
     [
-      'a secret as its secretEnv',
+      'a secret instead of a variable name in secretEnv',
       { ...webhook, secretEnv: 'whsec_private' },
       'secretEnv must be the name of an environment variable',
     ],
     ['both secretArn and secretEnv', { ...webhook, secretArn, secretEnv: 'A' }, 'has both secretArn and secretEnv'],
-    ['an array as its value', [webhook], 'must be an object'],
+    ['an array instead of a settings object', [webhook], 'must be an object'],
     [
       'a password in its AMQP URL',
       { ...rabbitmq, url: 'amqps://relay:private@example.com' },
@@ -67,7 +67,7 @@ describe('an invalid destination', () => {
     ['an unescaped slash in its virtual host', { ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
     ['a 256-byte routing key', { ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must be at most 255 bytes'],
     ['a remote broker but no secret', rabbitmq, 'needs secretArn or secretEnv'],
-  ])('is rejected in the configuration file without leaking credentials if it has %s', (_, partner, message) => {
+  ])('is rejected in the configuration file if it has %s', (_, partner, message) => {
     const parse = (): unknown => parsePartialConfig({ destinations: { partner } })
 
     expect(parse).toThrow(message)

@@ -35,7 +35,7 @@ const respondWith =
   () =>
     Promise.resolve({ arn: arn(account), maxBytes })
 
-describe('the destination check', () => {
+describe("the relay's periodic check of each destination", () => {
   let clock: TestClock
   let telemetry: RecordingTelemetry
   let reads: number
@@ -78,7 +78,7 @@ describe('the destination check', () => {
     expect(REFRESH_MS).toBeLessThan(60_000)
   })
 
-  it('keeps the last known size limit during an outage, which it logs once', async () => {
+  it('keeps the last known size limit while access is denied, logging once per outage', async () => {
     respond = denied
     expect((await readRefreshedState())?.maxBytes).toBeUndefined()
     expect((await readRefreshedState())?.maxBytes).toBeUndefined()
@@ -195,7 +195,7 @@ describe('the publisher for a missing bus', () => {
   })
 })
 
-describe('the account of a resource', () => {
+describe('parseAccountId', () => {
   it.each([
     ['arn:aws:sns:us-east-1:123456789012:orders', ownAccount],
     ['arn:aws-cn:events:cn-north-1:123456789012:event-bus/orders', ownAccount],
@@ -204,13 +204,13 @@ describe('the account of a resource', () => {
     ['http://localhost:9324/queue/orders', undefined],
     ['orders', undefined],
     [undefined, undefined],
-  ])('is parsed from %s', (resource, account) => {
+  ])('returns the AWS account ID, if any, in %s', (resource, account) => {
     expect(parseAccountId(resource)).toBe(account)
   })
 })
 
 describe('MaximumMessageSize', () => {
-  it("is used only if it is in the service's valid range", () => {
+  it('is used only if it is an integer from 1,024 to 1,048,576', () => {
     expect(['1024', '262144', '1048576'].map(parseBytes)).toEqual([1024, 262_144, 1_048_576])
     expect(['', '0', '1023', '1048577', '2048.5', 'many', undefined].map(parseBytes)).toEqual(Array(7).fill(undefined))
   })
@@ -299,7 +299,7 @@ describe('describing a destination', () => {
     expect(service.requests).toHaveLength(sent)
   })
 
-  it('a call that hangs or is denied is logged as unchecked with its error code', async () => {
+  it('a call that hangs or is denied logs destination-unchecked with its error code', async () => {
     const telemetry = new RecordingTelemetry()
     const states = (name: string, describe: CheckableDestination['describe']) =>
       new DestinationCheck(new Map([[name, { resource: name, describe }]]), new TestClock()).states(

@@ -110,7 +110,7 @@ describe('an EventBridge entry', () => {
     })
   })
 
-  it('is sized using the EventBridge formula', () => {
+  it('is sized as 14 bytes for Time plus the bytes of Source, DetailType, Detail and Resources', () => {
     const event = outboundEvent({ id: 'id', eventType: 'é', payload: '{"a":"€"}' })
     // The time counts as 14 bytes, followed by the source, type (2), payload (11) and ID (2).
     expect(prepare(event, { format: 'raw' }).bytes).toBe(14 + 'orders'.length + 2 + 11 + 2)
@@ -212,7 +212,7 @@ describe('EventBridge response handling', () => {
     expect(await classifyEntry('InvalidArgument', 'Parameter Source is not valid.')).toBe('unclear')
   })
 
-  it('classifies a throttled entry as a "busy" fault', async () => {
+  it('treats a throttled entry as a busy destination', async () => {
     expect(await classifyEntry('ThrottlingException')).toBe('busy')
   })
 
@@ -226,7 +226,7 @@ describe('EventBridge response handling', () => {
     'InternalException',
     'RedactionFailure',
     'SomethingNew',
-  ])('classifies the entry error %s as an "unclear" fault', async (code) => {
+  ])('treats the entry error %s as retryable with an unclear cause', async (code) => {
     expect(await classifyEntry(code)).toBe('unclear')
   })
 })

@@ -43,7 +43,7 @@ describe('the request queue for a Kafka broker', () => {
     expect(await peek(small)).toBe(true)
   })
 
-  it('waits for a short throttle time and then stops pipelining', async () => {
+  it('waits out a 2 s broker throttle and then admits one request at a time', async () => {
     const { clock, queue, enter } = setUp()
     await enter(1000)
     queue.leave(1000, 2000)
@@ -120,15 +120,15 @@ describe('a failing Kafka partition', () => {
       [offline, buildPartition(1)],
       true,
     ],
-    ['stops the destination if no partition has a leader', 'KafkaNoLeader', [offline, offline], false],
+    ['fails the whole request if no partition has a leader', 'KafkaNoLeader', [offline, offline], false],
     [
-      'affects only its own events if another partition has more replicas',
+      'affects only its own events if another partition has more in-sync replicas',
       'KafkaNotEnoughReplicas',
       [buildPartition(1, 1), buildPartition(1, 2)],
       true,
     ],
     [
-      'stops the destination if all partitions have too few replicas',
+      'fails the whole request if all partitions have too few in-sync replicas',
       'KafkaNotEnoughReplicas',
       [buildPartition(1, 1), buildPartition(2, 1)],
       false,
@@ -140,13 +140,13 @@ describe('a failing Kafka partition', () => {
       true,
     ],
     [
-      'stops the destination if all partitions share its unreachable leader',
+      'fails the whole request if all partitions share its unreachable leader',
       'KafkaUnavailable',
       [buildPartition(1), buildPartition(1)],
       false,
     ],
     [
-      'stops the destination if write access is denied',
+      'fails the whole request if write access is denied',
       'KafkaAuthorizationFailed',
       [buildPartition(1), buildPartition(2)],
       false,

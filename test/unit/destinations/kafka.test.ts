@@ -33,7 +33,7 @@ describe("a Kafka destination's configuration", () => {
     [{ auth: 'scram-sha-512' }, 'requires secretArn or secretEnv'],
     [{ auth: 'plain', secretEnv: 'LOGIN', tls: false }, 'unencrypted'],
     [{ auth: 'iam', clusterArn, tls: false }, 'unencrypted'],
-  ])('rejects %j', (changes, message) => {
+  ])('is rejected with the settings %j', (changes, message) => {
     expect(() => parse(changes)).toThrow(message)
   })
 
@@ -49,7 +49,7 @@ describe("a Kafka destination's configuration", () => {
     [undefined, '{"key":"hunter2"}'],
     ['plain', '{"password":"hunter2"}'],
     ['plain', 'hunter2'],
-  ])('with auth %s rejects the secret %s without quoting it', async (auth, json) => {
+  ])('with auth set to %s reports the secret %s as SecretInvalid without quoting it', async (auth, json) => {
     const destination = parse({ auth, secretEnv: 'LOGIN' })
     const read = async (): Promise<unknown> =>
       buildKafkaSecurityOptions(destination, parseSecret(destination, json, vi.fn()))
@@ -74,13 +74,13 @@ describe('the Kafka publisher', () => {
   )
 
   it.each(['1.35.0', '2.14.9', '3.0.0', undefined])(
-    'gives the install command if the client has version %s',
+    'fails with an npm install command if the @platformatic/kafka client has the unsupported version %s',
     (version) => {
       expect(() => checkClientVersion(version)).toThrow('npm install @platformatic/kafka@2.15.0')
     },
   )
 
-  it('does not escape envelope characters that only SQS forbids', () => {
+  it("leaves U+FFFF unescaped in a CloudEvent's partitionkey", () => {
     const prepared = createRecordEncoder({}, 'shop', { bytes: 9999, from: '' })(
       outboundEvent({ orderingKey: '\uFFFF' }),
     )

@@ -70,7 +70,7 @@ function setUpRelay(script: readonly Check[], { count = 0, type = 'sqs', check =
   return { run, checked, telemetry }
 }
 
-it('checks at most six responsive destinations at a time, starting with buses', async () => {
+it('the relay checks at most six responsive destinations at a time, starting with EventBridge buses', async () => {
   let running = 0
   let peak = 0
   const check = () => {
@@ -89,7 +89,7 @@ it.each([
   ['sqs', 'healthy', [exists], true],
   ['eventbridge', 'missing', [hangs, missing], false],
   ['eventbridge', 'hanging', [hangs, hangs], true],
-])('99 hanging checks of %s destinations delay a %s bus by at most four seconds', async (type, _, script, expected) => {
+])('99 hanging checks of %s destinations delay a run by at most 4 s (%s bus)', async (type, _, script, expected) => {
   const { run, telemetry } = setUpRelay(script, { count: 99, type, check: hangs })
 
   const { delayMs, sends } = await run()
@@ -100,13 +100,18 @@ it.each([
 })
 
 it.each([
-  ['is found missing by the retry', [unavailable, missing], [false], 0],
-  ['is found missing although it existed in the previous run', [exists, hangs, missing], [true, false], 0],
-  ['logs no warning if the retry succeeds', [hangs, exists], [true], 0],
-  ['gets its events if the retry fails too', [unavailable, unavailable], [true], 1],
-  ['gets its events without a retry if access is denied', [failWith('AccessDeniedException')], [true], 1],
-  ['stays missing without a retry', [missing, hangs], [false, false], 1],
-])('a bus whose DescribeEventBus call fails %s', async (_, script, sendsPerRun, warnings) => {
+  ['the relay sends nothing if the retry finds no bus', [unavailable, missing], [false], 0],
+  ['the relay stops sending if the retry finds that the bus was deleted', [exists, hangs, missing], [true, false], 0],
+  ['the relay logs no warning if the retry succeeds', [hangs, exists], [true], 0],
+  ['the relay still sends events if the retry fails too', [unavailable, unavailable], [true], 1],
+  [
+    'the relay sends events without retrying the call if access was denied',
+    [failWith('AccessDeniedException')],
+    [true],
+    1,
+  ],
+  ['the relay neither retries nor sends if the bus was already missing', [missing, hangs], [false, false], 1],
+])('after a failed DescribeEventBus call, %s', async (_, script, sendsPerRun, warnings) => {
   const { run, checked, telemetry } = setUpRelay(script)
 
   for (const sends of sendsPerRun) {
@@ -116,7 +121,7 @@ it.each([
   expect(telemetry.logged('destination-unchecked')).toHaveLength(warnings)
 })
 
-it('a failed bus check is not retried if that could delay the run by over four seconds', async () => {
+it('a failed DescribeEventBus call is not retried if that could delay the relay run by over 4 s', async () => {
   const blocksTheProcess = () => {
     vi.advanceTimersByTime(3100)
     return unavailable()
@@ -125,7 +130,7 @@ it('a failed bus check is not retried if that could delay the run by over four s
   expect(await setUpRelay([blocksTheProcess, hangs]).run()).toEqual({ delayMs: 3100, sends: true })
 })
 
-it('checks that were queued behind hanging checks start one per event loop iteration', async () => {
+it('destination checks that were queued behind hanging checks start one per event loop iteration', async () => {
   let calls = 0
   let unread = 0
   let peak = 0

@@ -39,7 +39,7 @@ const encoders = {
   webhook: (event: OutboundEvent) => encodeForWebhook(event, { headers, source: 'shop', limit }),
 }
 
-describe('the headers option', () => {
+describe("a destination's headers option", () => {
   it('adds only the configured headers, columns and constants after the built-in headers', () => {
     const event = outboundEvent({ aggregateType: 'order', headers: '{"tenant-id": "t1", "Secret": "s"}' })
     const mapping = {

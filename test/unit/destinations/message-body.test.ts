@@ -45,7 +45,7 @@ describe('the binary format', () => {
     '{"base64": "", "more": 1}',
     '[]',
     'null',
-  ])('rejects the payload %s', (payload) => {
+  ])('rejects the payload %s as InvalidBinaryPayload', (payload) => {
     expect(encode({ format: 'binary' }, { payload })).toEqual({ code: 'InvalidBinaryPayload' })
   })
 
@@ -53,7 +53,7 @@ describe('the binary format', () => {
     { type: 'kafka', bootstrapServers: '127.0.0.1:9092', topic: 'orders' },
     { type: 'rabbitmq', url: 'amqp://127.0.0.1', exchange: 'orders' },
     { type: 'webhook', url: 'http://127.0.0.1/' },
-  ] as const)('counts the decoded size against the limit of $type', async (destination) => {
+  ] as const)('applies maxBytes to the decoded size for a $type destination', async (destination) => {
     const publisher = openPublisher(await loadConnect(destination.type), {
       ...destination,
       format: 'binary',
@@ -74,7 +74,7 @@ describe('the binary format', () => {
     expect(await preparePayload(10_001)).toMatchObject({ errorCode: 'TooLarge' })
   })
 
-  it("signs a webhook's decoded bytes", async () => {
+  it("computes a webhook's signature over the decoded bytes", async () => {
     const endpoint = await startWebhookEndpoint()
     const settings = { type: 'webhook', url: endpoint.url, format: 'binary', contentType: 'application/avro' } as const
 
@@ -92,7 +92,7 @@ describe('the binary format', () => {
   })
 })
 
-describe('a tombstone', () => {
+describe('a Kafka tombstone', () => {
   it.each(['cloudevents', 'raw', 'binary'] as const)('has no value or content type in the %s format', (format) => {
     expect(encode({ format, tombstones: true }, { payload: ' null\n' })).toEqual({
       value: null,

@@ -66,7 +66,7 @@ describe('docs/reference/messages.md', () => {
     }
   })
 
-  it('shows the text of a message exactly', () => {
+  it('shows the exact SQS message bodies for the cloudevents and raw formats', () => {
     expect(readExample('cloudevents')).toBe(sqs('cloudevents').MessageBody)
     expect(readExample('raw')).toBe(sqs('raw').MessageBody)
   })

@@ -76,11 +76,11 @@ it.each([
   [{ requestsInFlight: 65 }, /^destinations.out.requestsInFlight must be .*64.* Received: 65$/],
   [{ maxPerSecond: 0 }, /^destinations.out.maxPerSecond must be .*1.* Received: 0$/],
   [{ maxPerSecond: 0.5 }, /^destinations.out.maxPerSecond must be .*whole.* Received: 0.5$/],
-])('rejects the destination setting %j', (invalidPace, message) => {
+])('the destination setting %j is rejected with an error that states what is allowed', (invalidPace, message) => {
   expect(() => parseDestination({ ...buildConfigs(1).webhook, ...invalidPace })).toThrow(message)
 })
 
-it('rejects maxPerSecond for Debezium, whose events bypass the relay', () => {
+it('maxPerSecond is rejected for a Debezium destination, whose events bypass the relay', () => {
   expect(() =>
     parsePartialConfig({ destinations: { out: { type: 'debezium', topic: 'orders', maxPerSecond: 10 } } }),
   ).toThrow('destinations.out.maxPerSecond is not supported with Debezium')

@@ -4,9 +4,9 @@ import { openPublisher } from '../../support/destinations/open-publisher.js'
 import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 it.each([
-  ['mandatory by default', {}, true],
-  ['not mandatory if the destination disables the flag', { mandatory: false }, false],
-])('a RabbitMQ message is %s', (_, settings, mandatory) => {
+  ['with the mandatory flag by default', {}, true],
+  ['without the mandatory flag if the destination sets mandatory: false', { mandatory: false }, false],
+])('a RabbitMQ message is published %s', (_, settings, mandatory) => {
   const publisher = openPublisher(connect, {
     type: 'rabbitmq',
     url: 'amqp://127.0.0.1:1',

@@ -14,7 +14,7 @@ it.each(destinationTypes)(
   },
 )
 
-it('the registry imports no client library, not even lazily', async () => {
+it('the registry of destination types imports no package except zod, even lazily', async () => {
   const { metafile } = await build({
     entryPoints: ['src/destinations/kinds.ts'],
     bundle: true,

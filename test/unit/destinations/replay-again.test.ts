@@ -75,7 +75,7 @@ describe.each(Object.entries(kinds))('an event delivered through %s', (kind, del
     ...(['kafka', 'rabbitmq', 'webhook'].includes(kind) ? [{ format: 'binary' }] : []),
   ]
 
-  test.each(options)('with %j, only a replay with --again has a replay id', (messageOptions) => {
+  test.each(options)('has a replay ID only after outbox replay --again (options: %j)', (messageOptions) => {
     const first = deliver(original, messageOptions)
 
     expect(first).not.toHaveProperty('replayid')
@@ -83,7 +83,7 @@ describe.each(Object.entries(kinds))('an event delivered through %s', (kind, del
     expect(deliver(again, messageOptions)).toEqual({ ...first, id: original.id, replayid: replayId })
   })
 
-  test('has the replay ID after replay --again if its raw payload is itself a CloudEvent', () => {
+  test('has the replay ID after outbox replay --again if its raw payload is itself a CloudEvent', () => {
     const customEvent = { specversion: '1.0', id: original.id, type: 'Own', data: {} }
 
     expect(deliver({ ...again, payload: JSON.stringify(customEvent) }, { format: 'raw' })).toEqual({
@@ -99,7 +99,7 @@ test.each([
   [7, 'raw', false, ['traceparent']],
   [7, 'cloudevents', true, ['traceparent']],
 ])(
-  'with %i mapped headers, the %s format and again: %s, the SQS attributes include %j',
+  'a replayed SQS message with %i mapped headers (%s format, --again: %s) gets the extra attributes %j',
   (count, format, isAgain, names) => {
     const headers = Object.fromEntries(Array.from({ length: count }, (_, index) => [`h${index}`, { value: 'v' }]))
     const { MessageAttributes = {} } = queueEntry({ ...again, again: isAgain }, { format, headers })
@@ -110,7 +110,7 @@ test.each([
   },
 )
 
-test('a replayed Kafka record has the replay ID even with ownHeaders: false', () => {
+test('a Kafka record from outbox replay --again has the replay ID even with ownHeaders: false', () => {
   const headers = { id: { column: 'id' }, eventType: { column: 'event_type' } }
 
   expect(kinds.kafka(again, { format: 'raw', ownHeaders: false, headers })).toMatchObject({
@@ -119,7 +119,7 @@ test('a replayed Kafka record has the replay ID even with ownHeaders: false', ()
   })
 })
 
-test('a replayed raw CloudEvent on Kafka has the replay ID even without any other headers', () => {
+test('a raw CloudEvent from outbox replay --again has the replay ID on Kafka even without other headers', () => {
   const customEvent = { specversion: '1.0', id: 'order-42-created', type: 'Own', data: {} }
   const received = kinds.kafka({ ...again, payload: JSON.stringify(customEvent) }, { format: 'raw', ownHeaders: false })
 
@@ -137,7 +137,7 @@ test.each([
   ['rejected', 'binary', again.payload, { code: 'ReplayUnmarked' }],
   ['accepted', 'cloudevents', again.payload, { ok: true }],
   ['accepted for a tombstone', 'raw', 'null', { ok: true }],
-] as const)('a Debezium replay with --again is %s in the %s format', (_, format, payload, expected) => {
+] as const)('outbox replay --again to Debezium is %s in the %s format', (_, format, payload, expected) => {
   const connection = connectDebezium({ type: 'debezium', topic: 't', format, tombstones: true }, {
     source,
     store: {},

@@ -36,7 +36,7 @@ function parse(kind: Kind, secret: object): { readonly tls?: object | undefined;
   return { tls: parsers[kind](JSON.stringify(secret), (problem) => warnings.push(problem)).tls, warnings }
 }
 
-describe.each(['Kafka with TLS', 'amqps', 'https'] as const)('a secret for %s', (kind) => {
+describe.each(['Kafka with TLS', 'amqps', 'https'] as const)('the secret of a destination that uses %s', (kind) => {
   it.each([
     ['a plain key', { ca, cert, key }],
     ['an encrypted key', { cert, key: encryptedKey, passphrase }],
@@ -74,7 +74,7 @@ it.each<[Kind, string, object]>([
   ['amqps', '"cert" and "key" in the secret are ignored', { ...credentials, key: 'hunter2' }],
   ['amqp', '"ca" in the secret is ignored', { ...credentials, ca }],
   ['http', '"ca" in the secret is ignored', { ca }],
-])('a secret for %s works, with the warning: %s', (kind, warning, secret) => {
+])('a destination secret for %s is accepted with a warning that contains: %s', (kind, warning, secret) => {
   const { warnings } = parse(kind, secret)
 
   expect(warnings).toEqual([expect.stringContaining(warning)])
@@ -96,16 +96,16 @@ it.each<[Kind, string, object]>([
   ['https', '"Content-Length" in the secret is managed by the relay', { headers: { 'Content-Length': '1' } }],
   ['https', '"Webhook-Id" in the secret is managed by the relay', { headers: { 'Webhook-Id': '1' } }],
   ['https', 'is specified twice', { authorization: 'hunter2', headers: { Authorization: 'hunter2' } }],
-])('a secret for %s is rejected with: %s', (kind, message, secret) => {
+])('an invalid destination secret for %s is rejected with an error that contains: %s', (kind, message, secret) => {
   expect(() => parse(kind, secret)).toThrow(message)
   expect(() => parse(kind, secret)).not.toThrow('hunter2')
 })
 
-it('empty TLS properties count as absent', () => {
+it('an empty cert and a null key in a RabbitMQ secret are ignored without a warning', () => {
   expect(parse('amqps', { ...credentials, cert: '', key: null })).toEqual({ tls: {}, warnings: [] })
 })
 
-it('the relay logs each ignored setting once and still delivers', async () => {
+it('the relay delivers to a webhook and logs its ignored URL fragment and CA certificate once each', async () => {
   const { url } = await startWebhookEndpoint()
   vi.stubEnv('TEST_SECRET', JSON.stringify({ ca }))
 

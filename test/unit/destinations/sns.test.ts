@@ -262,7 +262,7 @@ describe('SNS response handling', () => {
     },
   )
 
-  it.each(['KMSThrottling', 'Throttled'])('classifies the entry error %s as a "busy" fault', async (code) => {
+  it.each(['KMSThrottling', 'Throttled'])('treats the entry error %s as a busy destination', async (code) => {
     expect(await classifyEntry(code, true)).toBe('busy')
   })
 
@@ -270,7 +270,7 @@ describe('SNS response handling', () => {
     expect(await classifyEntry('InvalidParameter', true, 'Invalid parameter: TopicArn')).toBe('unclear')
   })
 
-  it('classifies InternalError as an "unclear" fault', async () => {
+  it('treats InternalError as retryable with an unclear cause', async () => {
     expect(await classifyEntry('InternalError', false)).toBe('unclear')
   })
 })

@@ -85,7 +85,7 @@ describe('an SQS message', () => {
     })
   })
 
-  it('has no trace attribute if the header is not a valid attribute value', () => {
+  it('omits the traceparent attribute if that header contains a NUL character', () => {
     const event = outboundEvent({ headers: JSON.stringify({ traceparent: '00-\u0000' }) })
 
     expect(Object.keys(prepare(event).entry.MessageAttributes ?? {})).toEqual(['eventId', 'eventType'])
@@ -268,7 +268,7 @@ describe('SQS response handling', () => {
   })
 
   it.each(['KmsThrottled', 'RequestThrottled', 'ThrottlingException'])(
-    'classifies the entry error %s as a "busy" fault',
+    'treats the entry error %s as a busy destination',
     async (code) => {
       expect(await classifyEntry(code, true)).toBe('busy')
     },
@@ -284,7 +284,7 @@ describe('SQS response handling', () => {
     ).toBe('unclear')
   })
 
-  it('classifies InternalError or a missing error code as an "unclear" fault', async () => {
+  it('treats InternalError or a missing error code as retryable with an unclear cause', async () => {
     expect(await classifyEntry('InternalError', false)).toBe('unclear')
     expect(await classifyEntry(undefined, false)).toBe('unclear')
   })

@@ -55,7 +55,7 @@ it("publishers and doorbell.ring() do not forward the Lambda invocation's X-Ray 
   ])
 })
 
-describe("an event's own trace header", () => {
+describe("an event's X-Amzn-Trace-Id header", () => {
   const limit = serviceLimit('SQS', 10_000)
   const tracedEvent = (header: string): OutboundEvent =>
     outboundEvent({ headers: JSON.stringify({ 'X-Amzn-Trace-Id': header }) })

@@ -58,7 +58,7 @@ async function startProxy(targetPort: number, credentials = ''): Promise<Proxy> 
   return proxy
 }
 
-describe('through a proxy', () => {
+describe('webhook delivery through a proxy', () => {
   const partner = { type: 'webhook', url: 'https://partner.test/events', useEnvProxy: true } as const
 
   it("requests share one tunnel that hides the proxy's credentials from the endpoint", async () => {
@@ -72,7 +72,7 @@ describe('through a proxy', () => {
     expect(endpoint.requests[0]!.headers).not.toHaveProperty('proxy-authorization')
   })
 
-  it("the certificate must match the endpoint's hostname", async () => {
+  it("a request fails with WebhookTlsFailed if the endpoint's certificate is for another host", async () => {
     const endpoint = await startWebhookEndpoint(server)
     await startProxy(endpoint.port)
     const publisher = openPublisher(connect, { ...partner, url: 'https://stranger.test/events' }, { ca })
@@ -114,7 +114,7 @@ describe('through a proxy', () => {
   })
 })
 
-describe('the proxy from the environment', () => {
+describe('the webhook proxy in HTTPS_PROXY or HTTP_PROXY', () => {
   const HTTPS_PROXY = 'http://proxy.test:3128'
 
   function resolveProxy(url: string, env: Record<string, string>, useEnvProxy?: boolean, execArgv: string[] = []) {
@@ -207,7 +207,7 @@ describe('the proxy from the environment', () => {
   })
 })
 
-it('an endpoint that asks for a client certificate gets the one in the secret', async () => {
+it("a webhook that requires mutual TLS gets the client certificate from the destination's secret", async () => {
   const { url } = await startWebhookEndpoint({ ...server, ca, requestCert: true })
   const post = (secret: object) => send(openPublisher(connect, { type: 'webhook', url }, secret))
 
@@ -215,13 +215,13 @@ it('an endpoint that asks for a client certificate gets the one in the secret', 
   expect(await post({ ca })).toMatchObject([{ fault: 'busy', code: 'WebhookTlsFailed' }])
 })
 
-it('the webhook publisher sets isOftenSlow', () => {
+it("the webhook publisher sets isOftenSlow so that other destinations don't wait for it", () => {
   const publisher = openPublisher(connect, { type: 'webhook', url: 'https://partner.test/events' })
 
   expect(publisher.isOftenSlow).toBe(true)
 })
 
-describe('DNS lookups', () => {
+describe('DNS lookups for webhooks', () => {
   /** Resolves every hostname to loopback, except that lookups of `hanging.test` wait until `recover` fails them. */
   function mockResolver(): { readonly hangingLookups: readonly unknown[]; readonly recover: () => void } {
     const realLookup = dns.lookup

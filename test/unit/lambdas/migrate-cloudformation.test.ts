@@ -74,14 +74,14 @@ it('a failed migration fails the invocation and sends CloudFormation its reason 
   ])
 })
 
-it("the response stays below CloudFormation's 4,096 bytes, however long the reason", async () => {
+it("the response to a failed migration fits CloudFormation's 4,096 bytes even with a very long error", async () => {
   await expect(createFailingHandler('\u{1f4ee}'.repeat(10_000))(buildRequest('Create'), context)).rejects.toThrow(
     SchemaError,
   )
   expect(cloudFormation.received[0]!.bytes).toBeLessThan(4096)
 })
 
-it('the physical ID depends on the release and settings but not on property order', async () => {
+it("the migration resource's physical ID depends on the release and settings but not on property order", async () => {
   await handler(buildRequest('Create'), context)
   const { PhysicalResourceId } = getResponses()[0]!
   for (const changed of [
@@ -121,7 +121,7 @@ it('rolling back an update reruns the migration and succeeds even if the databas
   expect(calls).toHaveLength(4)
 })
 
-it('a Delete with different routes runs the migration and reports success even if it fails', async () => {
+it("a Delete request whose routes differ from the function's reports SUCCESS even if its migration fails", async () => {
   const ResourceProperties = {
     ...properties,
     Settings: { ...settings, OUTBOX_ROUTES: '[{"eventType":"*","to":"new"}]' },
@@ -138,19 +138,23 @@ it('a Delete with different routes runs the migration and reports success even i
 const stored = { OUTBOX_SETTINGS_REVISION: 'one' }
 
 it.each<[situation: string, requested: Environment, own: Environment, expected: boolean]>([
-  ['a different migration timeout', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
-  ['a different backlog alarm threshold', { ...settings, OUTBOX_BACKLOG_AGE_SECONDS: '77' }, settings, true],
-  ['another installation', { ...settings, OUTBOX_INSTALLATION: 'billing' }, settings, true],
-  ['no routes', {}, settings, true],
-  ['the same stored settings', stored, stored, false],
-  ['the same stored destinations', { ...stored, OUTBOX_DESTINATIONS: 'queue-1' }, stored, false],
-  ['different stored destinations', { ...stored, OUTBOX_DESTINATIONS: 'queue-2' }, stored, true],
-  ['another revision', { OUTBOX_SETTINGS_REVISION: 'two' }, stored, true],
-])('detects whether a request with %s records different settings', async (_, requested, currentSettings, expected) => {
-  const loadStored = () => Promise.resolve({ OUTBOX_DESTINATIONS: 'queue-1', OUTBOX_ROUTES: '[]', ...currentSettings })
+  ['a different migration timeout is not', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
+  ['a different backlog alarm threshold is', { ...settings, OUTBOX_BACKLOG_AGE_SECONDS: '77' }, settings, true],
+  ['another installation name is', { ...settings, OUTBOX_INSTALLATION: 'billing' }, settings, true],
+  ['no OUTBOX_ROUTES is', {}, settings, true],
+  ['the same settings revision is not', stored, stored, false],
+  ['the same destinations as the stored settings is not', { ...stored, OUTBOX_DESTINATIONS: 'queue-1' }, stored, false],
+  ['different destinations from the stored settings is', { ...stored, OUTBOX_DESTINATIONS: 'queue-2' }, stored, true],
+  ['another settings revision is', { OUTBOX_SETTINGS_REVISION: 'two' }, stored, true],
+])(
+  'a CloudFormation request with %s treated as changing the settings in the database',
+  async (_, requested, currentSettings, expected) => {
+    const loadStored = () =>
+      Promise.resolve({ OUTBOX_DESTINATIONS: 'queue-1', OUTBOX_ROUTES: '[]', ...currentSettings })
 
-  expect(await recordsOtherSettings(requested, currentSettings, loadStored)).toBe(expected)
-})
+    expect(await recordsOtherSettings(requested, currentSettings, loadStored)).toBe(expected)
+  },
+)
 
 it('deleting the stack runs no migration', async () => {
   await handler(buildRequest('Delete', { PhysicalResourceId: 'outbox-schema-0123456789abcdef' }), context)
@@ -175,7 +179,7 @@ it('an invocation from outside CloudFormation runs the migration directly', asyn
   expect(getResponses()).toEqual([])
 })
 
-it('resource attributes are truncated to fit the 4,096-byte response', async () => {
+it("the PausedDestinations attribute is truncated to fit CloudFormation's 4,096-byte response", async () => {
   const run = () => Promise.resolve('\u20ac'.repeat(10_000))
 
   await createCustomResourceHandler(run, { ...hooks, attributesOf: (result) => ({ PausedDestinations: result! }) })(

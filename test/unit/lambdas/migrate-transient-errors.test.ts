@@ -51,7 +51,7 @@ it.each([
   expect(await setUpFailure(error, 3).attempt()).toBe(4)
 })
 
-it('an access denial is reported after a minute of retries', async () => {
+it('a migration fails with AccessDeniedException after a minute of retries', async () => {
   const defaultRun = setUpFailure(createDeniedError())
 
   await expect(defaultRun.attempt()).rejects.toThrow('AccessDeniedException')
@@ -59,7 +59,7 @@ it('an access denial is reported after a minute of retries', async () => {
   expect(defaultRun.clock.nowMs()).toBeLessThanOrEqual(60_000)
 })
 
-it('an access denial is reported by the deadline if that is less than a minute away', async () => {
+it('a migration stops retrying AccessDeniedException at its deadline if that is only 10 s away', async () => {
   const shortRun = setUpFailure(createDeniedError())
 
   await expect(shortRun.attempt(10_000)).rejects.toThrow('AccessDeniedException')
@@ -78,7 +78,7 @@ it.each([
       cause: new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28P01' }),
     }),
   ],
-])('a rejected password is retried for five minutes because the Data API caches the old one: %s', async (_, error) => {
+])('a migration retries a rejected password (%s) for five minutes', async (_, error) => {
   expect(await setUpFailure(error, 100).attempt()).toBe(101)
 
   const failingRun = setUpFailure(error)
@@ -127,7 +127,7 @@ it.each([
   [120, 720],
   [400, 840],
 ])(
-  'Data API startup errors that begin after %i s and recur later fail the deployment at %i s',
+  'a migration waits for the Data API for ten minutes or until its deadline (from second %i to second %i)',
   async (workSeconds, endSeconds) => {
     const { clock, retrying } = setUpFailure(createStartingError())
     const retry = retrying()
@@ -146,7 +146,7 @@ it.each([
   },
 )
 
-it('an access denial is still retried for a minute after waiting for the Data API', async () => {
+it('a migration still retries an access denial for a minute after waiting for the Data API to start', async () => {
   const { clock, retrying } = setUpFailure(createDeniedError())
 
   await expect(

@@ -11,7 +11,7 @@ const environment = {
   OUTBOX_DESTINATIONS: JSON.stringify({ orders: { type: 'eventbridge', eventBusName: 'orders' } }),
 }
 
-test('the Lambda handler creates the relay with limitsLargeSends enabled', async () => {
+test('the Lambda relay sets limitsLargeSends to cap the bytes of large events in flight', async () => {
   for (const [name, value] of Object.entries(environment)) {
     vi.stubEnv(name, value)
   }

@@ -41,7 +41,7 @@ describe("a deployment's configuration file in the local stack", () => {
     })
   })
 
-  it('has its profile reported as ignored for "drain" but not for "on-demand"', () => {
+  it('has its profile setting reported as ignored if it is "drain" but not if it is "on-demand"', () => {
     expect(readLocalConfig({ profile: 'on-demand', relays: 2 }).ignored).toEqual(['relays'])
     expect(readLocalConfig({ profile: 'drain' }).ignored).toEqual(['profile'])
   })

@@ -22,7 +22,7 @@ const event = {
 const matches = (pattern: unknown) => compilePattern(JSON.stringify(pattern))(event)
 const matchesDetail = (field: string, ...list: unknown[]) => matches({ detail: { [field]: list } })
 
-describe('an event pattern', () => {
+describe('an event pattern in the local EventBridge emulator', () => {
   it('matches any listed string case-sensitively', () => {
     expect(matches({ source: ['other', 'shop.orders'] })).toBe(true)
     expect(matches({ source: ['Shop.orders'] })).toBe(false)
@@ -76,7 +76,7 @@ describe('an event pattern', () => {
     ['ip', { cidr: '10.1.0.0/16' }, true],
     ['ip', { cidr: '10.2.0.0/16' }, false],
     ['state', { cidr: '10.2.0.0/16' }, false],
-  ])('matching the %s field against %j returns %s', (field, matcher, expected) => {
+  ])('that tests the sample event\'s "%s" field with %j returns %s', (field, matcher, expected) => {
     expect(matchesDetail(field, matcher)).toBe(expected)
   })
 

@@ -22,8 +22,8 @@ function createFaults(setting: FaultSetting, nowMs: () => number = () => 0): Fau
   return faults
 }
 
-describe('fault rules', () => {
-  it('select requests pseudorandomly based on the seed', () => {
+describe('fault injection in the local stack', () => {
+  it('a rule with rate 0.5 affects about half of the requests, chosen by the seed', () => {
     const rule = { service: 'sqs', rate: 0.5, fault: { kind: 'reset' } } as const
     const sampleHits = (seed: number) => {
       const faults = createFaults({ seed, rules: [rule] })
@@ -36,14 +36,14 @@ describe('fault rules', () => {
     expect(sampleHits(7).filter(Boolean).length).toBeLessThan(48)
   })
 
-  it('apply their rate to each batch entry independently', () => {
+  it('an entry-missing rule applies its rate to each batch entry independently', () => {
     const faults = createFaults({ seed: 3, rules: [{ service: 'sqs', rate: 0.5, fault: { kind: 'entry-missing' } }] })
     const sizes = Array.from({ length: 20 }, () => faults.plan(batch('a', 'b', 'c', 'd', 'e', 'f')).decisions.size)
 
     expect(new Set(sizes).size).toBeGreaterThan(2)
   })
 
-  it('stop applying after `times` hits', () => {
+  it('a rule with times: 3 affects only the first three batch entries', () => {
     const faults = createFaults({ rules: [{ service: 'sqs', times: 3, fault: { kind: 'entry-error', code: 'X' } }] })
 
     expect(faults.plan(batch('a', 'b')).decisions.size).toBe(2)
@@ -52,7 +52,7 @@ describe('fault rules', () => {
     expect(faults.get().rules[0]).toMatchObject({ hits: 3, times: 3, rate: 1 })
   })
 
-  it('match only their service, operation, destination and text', () => {
+  it('a rule affects only entries that match its service, operation, destination and text', () => {
     const faults = createFaults({
       rules: [
         {
@@ -72,7 +72,7 @@ describe('fault rules', () => {
     expect(faults.get().rules[0]!.hits).toBe(1)
   })
 
-  it('count no hit once another rule has failed the whole request', () => {
+  it('a throttled request is a hit for throttle and latency rules but not for entry-missing or reset rules', () => {
     const faults = createFaults({
       rules: [
         { service: 'sqs', fault: { kind: 'entry-missing' } },
@@ -90,7 +90,7 @@ describe('fault rules', () => {
     expect(faults.get().rules.map(({ hits }) => hits)).toEqual([0, 1, 1, 0])
   })
 
-  it('of kind entry-missing do not apply to SendMessage or ReceiveMessage', () => {
+  it('an entry-missing rule does not apply to SendMessage or ReceiveMessage', () => {
     const rules = [
       { service: 'sqs', fault: { kind: 'entry-missing' } } as const,
       { service: 'sqs', fault: { kind: 'swallow' } } as const,
@@ -103,7 +103,7 @@ describe('fault rules', () => {
     expect(faults.plan({ ...batch('a'), operation: 'ReceiveMessage', takes: 'none' }).decisions.size).toBe(0)
   })
 
-  it('of kind resuming reject calls only for the configured time after the first call', () => {
+  it('a 20 s "resuming" rule rejects Data API calls for only 20 s after the first call', () => {
     let nowMs = 1000
     const faults = createFaults(
       { rules: [{ service: 'rds-data', fault: { kind: 'resuming', seconds: 20 } }] },
@@ -125,7 +125,7 @@ describe('fault rules', () => {
     expect(faults.get().rules[0]!.hits).toBe(1)
   })
 
-  it('reset their hit count when they are set again', () => {
+  it('setting the rules again resets their hit counts', () => {
     const faults = createFaults({ rules: [{ service: 'sqs', fault: { kind: 'reset' } }] })
 
     faults.plan(batch('a'))
@@ -134,7 +134,7 @@ describe('fault rules', () => {
     expect(faults.get().rules[0]!.hits).toBe(0)
   })
 
-  it('are removed by clear()', () => {
+  it('no fault is injected after clear()', () => {
     const faults = createFaults({ rules: [{ service: 'sqs', fault: { kind: 'reset' } }] })
 
     faults.clear()
@@ -148,9 +148,9 @@ describe('fault rules', () => {
     ['a rate above 1', { service: 'sqs', rate: 1.5, fault: { kind: 'reset' } }],
     ['a field that does not exist', { service: 'sqs', oparation: 'SendMessage', fault: { kind: 'reset' } }],
     ['a database resuming fault for SQS', { service: 'sqs', fault: { kind: 'resuming', seconds: 1 } }],
-    ['an entry fault for the database', { service: 'rds-data', fault: { kind: 'swallow' } }],
-    ['a destination for the database', { service: 'rds-data', destination: 'queue', fault: { kind: 'reset' } }],
-  ])('are rejected with %s', (_what, rule) => {
+    ['a batch entry fault for the Data API', { service: 'rds-data', fault: { kind: 'swallow' } }],
+    ['a destination filter for the Data API', { service: 'rds-data', destination: 'queue', fault: { kind: 'reset' } }],
+  ])('a rule with %s is rejected', (_what, rule) => {
     expect(() => createFaults({ rules: [rule] } as FaultSetting)).toThrow(ZodError)
   })
 })

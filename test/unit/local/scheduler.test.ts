@@ -5,7 +5,7 @@ import { startScheduler } from '../../../src/local/scheduler/scheduler.js'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-it('the scheduler invokes every period until it is stopped, even if an invocation is still running', () => {
+it('the local scheduler invokes a function every period until stopped, even if it is still running', () => {
   const neverResolves = vi.fn(() => new Promise<void>(() => undefined))
   const hourly = vi.fn(() => Promise.resolve())
   const stop = startScheduler([
@@ -28,7 +28,7 @@ it('the scheduler invokes every period until it is stopped, even if an invocatio
   expect(neverResolves).toHaveBeenCalledTimes(60)
 })
 
-it('the scheduler delays each invocation by its jitter and cancels it when stopped', () => {
+it('the local scheduler delays each invocation by its jitter and cancels it when stopped', () => {
   const invoke = vi.fn(() => Promise.resolve())
   const jitterFractions = [0.5, 1, 0.25]
   const stop = startScheduler([{ periodSeconds: 60, jitterSeconds: 10, invoke }], () => jitterFractions.shift()!)
@@ -49,7 +49,7 @@ it('the scheduler delays each invocation by its jitter and cancels it when stopp
 })
 
 it.each(['2024-01-15', '2044-01-15'])(
-  'a wake-up uses real time even if a test has set the date to %s',
+  'a one-time schedule in the local stack follows the real clock even if a test has set the date to %s',
   async (date) => {
     const inOneMinute = new Date(vi.getRealSystemTime() + 60_000).toISOString().slice(0, 19)
     vi.setSystemTime(new Date(date))

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { bindParameters } from '../../../src/local/data-api/mysql/bind.js'
 import { parseSqlText } from '../../../src/db/pg/sql-text.js'
 
-describe('parameters of a statement', () => {
+describe('named parameters in the Data API emulator', () => {
   it.each([
     ['SELECT :a, :b_2', ['a', 'b_2']],
     ['SELECT :a + :a', ['a', 'a']],
@@ -60,14 +60,14 @@ describe('parameters of a statement', () => {
     },
   )
 
-  it('are found in 64 kB of SQL with escaped quotes', () => {
+  it('a parameter is found after 64 kB of escaped quotes', () => {
     const quoted = `SELECT E'${`\\'`.repeat(16_000)}', '${`''`.repeat(16_000)}', :a`
 
     expect(parseSqlText(quoted).names).toEqual(['a'])
   })
 })
 
-describe('the syntax checks of a statement', () => {
+describe('SQL syntax checks in the Data API emulator', () => {
   it.each([
     ['SELECT $1', '$1'],
     ['SELECT a$1', undefined],
@@ -82,12 +82,12 @@ describe('the syntax checks of a statement', () => {
     ['SELECT 1', false],
     [`SELECT ';'`, false],
     ['SELECT 1 -- ;', false],
-  ])('%s ends with a semicolon: %s', (sql, expected) => {
+  ])('endsWithSemicolon for "%s" is %s', (sql, expected) => {
     expect(parseSqlText(sql).endsWithSemicolon).toBe(expected)
   })
 })
 
-describe('numbered parameters', () => {
+describe('numbered parameters in the Data API emulator', () => {
   it.each([
     ['SELECT :1, :2::uuid LIMIT :10', ['1', '2', '10']],
     ['SELECT ARRAY[:1,:2]', ['1', '2']],
@@ -96,7 +96,7 @@ describe('numbered parameters', () => {
     expect(parseSqlText(sql, new Set(['1', '2', '10'])).names).toEqual(names)
   })
 
-  it('are bound on MySQL', () => {
+  it(':1 is replaced with its value on MySQL except inside a string literal', () => {
     expect(bindParameters("SELECT :1, '0:1'", [{ name: '1', value: { longValue: '7' } }]).text).toBe("SELECT 7, '0:1'")
   })
 })

@@ -8,7 +8,7 @@ const order = { sku: 'book' }
 const stub = () => ({ query: vi.fn() })
 const outbox = createOutbox()
 
-test('recordTransaction records committed events, even with fake timers and another copy of the writer', async () => {
+test('recordTransaction records events even with fake timers and a second copy of the writer module', async () => {
   vi.resetModules()
   const copy = (await import('../../../src/client/drivers/sql.js')).createOutbox()
   vi.useFakeTimers()
@@ -52,18 +52,21 @@ test('receivedEvent rejects a payload that JSON cannot represent', () => {
 test.for([
   ['standard', [0, 1]],
   ['fifo', [0]],
-] as const)('sqsEvent builds a batch that is handled as coming from a %s queue', async ([kind, expected]) => {
-  const handledPayloads: unknown[] = []
-  const inbox = { handle: (_, effect) => effect(undefined) } as Inbox<undefined>
-  const failingHandlers = {
-    A: ({ data }: { data: unknown }) => Promise.reject(new Error(String(handledPayloads.push(data)))),
-  }
-  const events = [0, 1].map((payload) => ({ eventType: 'A', payload, orderingKey: 'k' }))
+] as const)(
+  'sqsHandler treats a batch from sqsEvent with order "%s" like one from that queue type',
+  async ([kind, expected]) => {
+    const handledPayloads: unknown[] = []
+    const inbox = { handle: (_, effect) => effect(undefined) } as Inbox<undefined>
+    const failingHandlers = {
+      A: ({ data }: { data: unknown }) => Promise.reject(new Error(String(handledPayloads.push(data)))),
+    }
+    const events = [0, 1].map((payload) => ({ eventType: 'A', payload, orderingKey: 'k' }))
 
-  await sqsHandler(inbox, failingHandlers, () => undefined)(sqsEvent(events, { order: kind }))
+    await sqsHandler(inbox, failingHandlers, () => undefined)(sqsEvent(events, { order: kind }))
 
-  expect(handledPayloads).toEqual(expected)
-})
+    expect(handledPayloads).toEqual(expected)
+  },
+)
 
 test('sqsEvent rejects input that is not an array of events', () => {
   const event = orderPlaced(order)

@@ -118,7 +118,7 @@ function findProblems(state: Partial<DeliveryState>, schema = 'outbox'): string[
   )
 }
 
-test('an outage is reported as one problem with its cause, backlog, age, last error and fix', () => {
+test('outbox status reports a destination outage once, with its cause, backlog, age, last error and fix', () => {
   const causes = [
     { ...cause, errorCode: 'AccessDenied', events: 4, behind: 200 },
     { ...cause, events: 1000 },
@@ -134,7 +134,7 @@ outbox retry --destination orders --status pending --reason "..."`,
   ])
 })
 
-test('a temporary outage is reported as recovering automatically', () => {
+test('outbox status says that a ServiceUnavailable outage recovers automatically', () => {
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
 
   expect(findProblems({ destinations: [{ ...healthyBacklog, paused: busy }] })).toEqual([
@@ -144,7 +144,7 @@ test('a temporary outage is reported as recovering automatically', () => {
   ])
 })
 
-test('failed events and the events they block are reported as one problem that suggests a retry', () => {
+test('outbox status reports failed events and those they block as one problem with a retry command', () => {
   const failed = {
     ...cause,
     failed: true,
@@ -168,7 +168,7 @@ outbox retry --id ${id} --destination orders --status failed --reason "..."`,
   ])
 })
 
-test('failed and pending events with the same error are one problem, even during a backoff', () => {
+test('outbox status reports failed and pending events with the same error as one problem', () => {
   const pending = { ...cause, errorCode: 'InternalError', events: 4, behind: 6 }
   const causes = [pending, { ...pending, failed: true, error: 'gave up after 10', events: 3 }]
 
@@ -187,7 +187,7 @@ test('failed and pending events with the same error are one problem, even during
   ).toHaveLength(2)
 })
 
-test('a rejection is reported once its event is overdue, even if the relays are not backing off', () => {
+test('outbox status reports a rejected event that has been due for 2 minutes but not for 50 seconds', () => {
   const refused = { ...cause, errorCode: 'AccessDenied', error: 'no', oldestMs: nowMs - 120_000 }
 
   expect(findProblems({ causes: [refused] })).toEqual([
@@ -200,7 +200,7 @@ outbox retry --id ${id} --destination orders --status pending --reason "..."`,
   expect(findProblems({ causes: [{ ...refused, oldestMs: nowMs - 50_000 }] })).toEqual([])
 })
 
-test('a backlog is attributed to the relay if the relay has stopped', () => {
+test('outbox status attributes a backlog to the relay if the last run ended an hour ago', () => {
   const causes = [{ ...cause, events: 7, oldestMs: nowMs - 180_000 }]
 
   expect(findProblems({ causes, life: { relay: buildPass(HOUR_MS), cleanup: buildPass(0) } })).toEqual([
@@ -210,7 +210,7 @@ Action required: check the relay's schedule, throttles and log on Lambda, or che
   ])
 })
 
-test('a backlog is attributed to the relay if its recent runs did not finish', () => {
+test('outbox status attributes a backlog to the relay if recent runs did not finish', () => {
   const causes = [{ ...cause, events: 7, oldestMs: nowMs - 180_000 }]
 
   expect(
@@ -231,19 +231,19 @@ const diagnoseUnconfigured = (destination: string): string[] =>
     causes: [{ ...cause, destination }],
   })
 
-test('a misspelled destination is reported with a reroute command', () => {
+test('outbox status suggests outbox reroute for a misspelled destination', () => {
   expect(diagnoseUnconfigured('ordres')).toEqual([
     expect.stringMatching(/\noutbox reroute --destination ordres --to orders --limit all --reason "..."$/),
   ])
 })
 
-test('an unknown destination without a similar name is reported without a command', () => {
+test('outbox status suggests configuring an unknown destination if no configured name is similar', () => {
   expect(diagnoseUnconfigured('warehouse')).toEqual([
     expect.stringMatching(/Action required: add it to the configuration and deploy$/),
   ])
 })
 
-test('a shrinking backlog is reported with its rates and its time to drain', () => {
+test("outbox status shows a shrinking backlog's delivery rate, write rate and time to drain", () => {
   // The backlog clears in 4,000 / (1,200 - 800) = 10 minutes.
   expect(
     findProblems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(800, 1200), alarmAgeSeconds: 86_400 }),
@@ -255,7 +255,7 @@ It recovers automatically: the backlog will clear in about 10 minutes`,
   ])
 })
 
-describe('a backlog that is too large to count exactly', () => {
+describe('in outbox status, a backlog that is too large to count exactly', () => {
   const deepBacklog = { ...healthyBacklog, due: 2_000_000, ageSeconds: 10_800 }
   const sample = { ...cause, events: 50_000, behind: 7000 }
   const rejected = { ...sample, errorCode: 'AccessDenied' }
@@ -306,10 +306,20 @@ describe('a backlog that is too large to count exactly', () => {
 })
 
 test.each([
-  ['no other events are waiting', [], traffic(1200, 800), 'blocked'],
-  ['the other events are on time', [{ ...cause, events: 3, oldestMs: nowMs }], traffic(800, 1200), 'blocked'],
-  ['the other events are also late', [{ ...cause, events: 4000 }], traffic(800, 1200), '10 minutes'],
-])('the time to drain excludes events blocked by a failed event if %s', (_, otherCauses, traffic, expected) => {
+  ['"blocked" if only those events are waiting', [], traffic(1200, 800), 'blocked'],
+  [
+    '"blocked" if all other events are on time',
+    [{ ...cause, events: 3, oldestMs: nowMs }],
+    traffic(800, 1200),
+    'blocked',
+  ],
+  [
+    'estimated from the other events if they are late too',
+    [{ ...cause, events: 4000 }],
+    traffic(800, 1200),
+    '10 minutes',
+  ],
+])('with events stuck behind a failed event, the time to drain is %s', (_, otherCauses, traffic, expected) => {
   const causes = [{ ...cause, failed: true, behind: 2000 }, ...otherCauses]
   const destinations = [{ ...healthyBacklog, due: 2000 + (otherCauses[0]?.events ?? 0), ageSeconds: 3600 }]
   const throughputs = computeDestinationThroughputs({
@@ -337,75 +347,79 @@ const manyKeys = { ...cause, events: 100, behind: 4000, keysBehind: 100, orderin
 const rejected = { ...cause, errorCode: 'InternalError', events: 5 }
 
 test.each<[string, Partial<DeliveryState>, RegExp]>([
-  ['no load measurement', {}, /run outbox status again/],
+  ['checking again if no relay has measured its load', {}, /run outbox status again/],
   [
-    'fast requests at the concurrency limit',
+    'raising requestsInFlight if fast requests are at the concurrency limit',
     { loads: buildLoads({ busyPercent: 95 }) },
     /requestsInFlight to 24 if it can handle more load$/,
   ],
   [
-    'equal write and delivery rates at the concurrency limit',
+    'doubling requestsInFlight if deliveries only match writes at the concurrency limit',
     { loads: buildLoads({ busyPercent: 95 }), traffic: traffic(960, 960) },
     /requestsInFlight to 16/,
   ],
   [
-    'requests at the highest allowed concurrency limit',
+    'more relays if requestsInFlight is already at its maximum',
     { loads: buildLoads({ busyPercent: 95, requestsInFlight: 64 }) },
     /run more relays/,
   ],
   [
-    'a busy CPU at the concurrency limit',
+    'more CPU if both the CPU and the concurrency limit are saturated',
     { loads: buildLoads({ busyPercent: 95, cpuPercent: 97 }) },
     /give the relay more CPU/,
   ],
-  ['slow requests with spare concurrency', { loads: buildLoads({ requestMs: 2000 }) }, /run more relays/],
   [
-    'a load measurement that predates the backlog',
+    'more relays if requests are slow but below the concurrency limit',
+    { loads: buildLoads({ requestMs: 2000 }) },
+    /run more relays/,
+  ],
+  [
+    'checking again if the load measurement predates the backlog',
     { loads: buildLoads({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] },
     /run outbox status again/,
   ],
   [
-    'spare concurrency and a long-running transaction',
+    'ending a long-running transaction if the relay has spare concurrency',
     { loads: buildLoads({}), horizonHolders: [session] },
     /end the transaction/,
   ],
   [
-    'throttled requests',
+    "raising the destination's quota if requests are throttled",
     { loads: buildLoads({ throttledRequests: 9 }) },
     /increase the destination's rate limit or quota$/,
   ],
   [
-    'only as many ordering keys as concurrent requests',
+    'more ordering keys if there are only as many keys as concurrent requests',
     { loads: buildLoads({ busyPercent: 95 }), causes: fewKeys },
     /more granular ordering keys/,
   ],
   [
-    'one ordering key with most of the events',
+    'more ordering keys if one key has most of the events',
     { loads: buildLoads({}), causes: [{ ...manyKeys, keysBehind: 1 }] },
     /more granular ordering keys/,
   ],
   [
-    'many ordering keys and a hot key at another destination',
+    'more relays if the backlog spans many keys, despite a hot key elsewhere',
     { loads: buildLoads({}), causes: [manyKeys] },
     /run more relays/,
   ],
   [
-    'relay runs that deliver nothing to its destination',
+    "checking the relays' configuration if they deliver nothing to the destination",
     { traffic: traffic(1200, 0) },
     /have this destination in their configuration/,
   ],
   [
-    'backoffs after failing requests',
+    'fixing the error if failing requests cause backoffs',
     { loads: buildLoads({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
     /fix the cause of the error/,
   ],
-])('status suggests the appropriate fix for a backlog with %s', (_, state, advice) => {
+])('for a backlog, outbox status suggests %s', (_, state, advice) => {
   const problems = findProblems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 800), ...state })
 
   expect(problems.map((problem) => /^Action required: .*/m.exec(problem)?.[0])).toEqual([expect.stringMatching(advice)])
 })
 
-describe('a backlog behind a few ordering keys', () => {
+describe('in outbox status, a backlog with only a few ordering keys', () => {
   const backlog = { ...cause, events: 5, behind: 4000, keysBehind: 1, orderingKey: 'tenant-1' }
   const slowDatabase = /- the database is slow: .* \d+ ms per claim\nAction required: check the database's CPU.*$/
   const slowDestination = /- the destination is slow: [^]*Action required: find out why the destination is slow/
@@ -432,22 +446,46 @@ describe('a backlog behind a few ordering keys', () => {
 
   // The figures in the first four rows were recorded on the local stack with added latency.
   test.each<[string, Run, RegExp]>([
-    ['database calls take 1.5 s', { claims: 28, claimed: 5500, load: { requestMs: 10 } }, slowDatabase],
-    ['database calls take 0.5 s', { claims: 76, claimed: 14_500, load: { requestMs: 4 } }, unclear],
-    ['requests take 1.5 s', { claims: 345, claimed: 1060, load: { requestMs: 1529 } }, slowDestination],
-    ['calls and requests are fast', { claims: 579, claimed: 1000, load: { requestMs: 112 } }, hotKey],
-    ['slow requests delay the claims', { claims: 10, claimed: 50, load: { requestMs: 7000 } }, slowDestination],
-    ['events with the same keys fill the buffer', { claims: 10, claimed: 5000, load: { requestMs: 75 } }, unclear],
-    ['the request slots are full', { claims: 25, load: { busyPercent: 95 } }, unclear],
-    ['the CPU is busy', { claims: 25, load: { cpuPercent: 95 } }, unclear],
-    ['most requests fail', { claims: 25, load: { failingPercent: 18 } }, unclear],
-    ['the destination throttles', { claims: 25, load: { throttledRequests: 9 } }, /it throttled 9 recent requests/],
-    ['the last relay was idle', { claims: 80, claimed: 0, load: null }, unclear],
-    ['a short run waited for a resuming cluster', { claims: 3, claimed: 10, seconds: 17 }, unclear],
-    ['the run made no claims', { claims: 0, claimed: 0, load: null }, unclear],
-    ['a slow run ended before the backlog began', { claims: 25, endedAgoMs: 4 * HOUR_MS }, unclear],
-    ['a fast run ended before the backlog began', { claims: 579, endedAgoMs: 4 * HOUR_MS }, unclear],
-  ])('gets advice for the likely bottleneck if %s', (_, run, expected) => {
+    [
+      'a slow database if database calls take 1.5 s',
+      { claims: 28, claimed: 5500, load: { requestMs: 10 } },
+      slowDatabase,
+    ],
+    ['no single cause if database calls take 0.5 s', { claims: 76, claimed: 14_500, load: { requestMs: 4 } }, unclear],
+    [
+      'a slow destination if requests take 1.5 s',
+      { claims: 345, claimed: 1060, load: { requestMs: 1529 } },
+      slowDestination,
+    ],
+    [
+      'a hot key if the database and destination are fast',
+      { claims: 579, claimed: 1000, load: { requestMs: 112 } },
+      hotKey,
+    ],
+    [
+      'a slow destination if 7 s requests delay the claims',
+      { claims: 10, claimed: 50, load: { requestMs: 7000 } },
+      slowDestination,
+    ],
+    [
+      'no single cause if the relay made few but full claims',
+      { claims: 10, claimed: 5000, load: { requestMs: 75 } },
+      unclear,
+    ],
+    ['no single cause if requests are at the concurrency limit', { claims: 25, load: { busyPercent: 95 } }, unclear],
+    ["no single cause if the relay's CPU is busy", { claims: 25, load: { cpuPercent: 95 } }, unclear],
+    ['no single cause if requests are failing', { claims: 25, load: { failingPercent: 18 } }, unclear],
+    [
+      'throttling if the destination throttled requests',
+      { claims: 25, load: { throttledRequests: 9 } },
+      /it throttled 9 recent requests/,
+    ],
+    ['no single cause if the last relay run was idle', { claims: 80, claimed: 0, load: null }, unclear],
+    ['no single cause if the last relay run lasted only 17 s', { claims: 3, claimed: 10, seconds: 17 }, unclear],
+    ['no single cause if the last relay run made no claims', { claims: 0, claimed: 0, load: null }, unclear],
+    ['no single cause if a slow run predates the backlog', { claims: 25, endedAgoMs: 4 * HOUR_MS }, unclear],
+    ['no single cause if a fast run predates the backlog', { claims: 579, endedAgoMs: 4 * HOUR_MS }, unclear],
+  ])('is attributed to %s', (_, run, expected) => {
     expect(findProblems(buildState(run))).toEqual([expect.stringMatching(expected)])
   })
 
@@ -479,7 +517,7 @@ describe('a backlog behind a few ordering keys', () => {
   })
 })
 
-test('a concurrency bottleneck is still reported if a few events are also being rejected', () => {
+test('outbox status still suggests raising requestsInFlight if a few events are also being rejected', () => {
   const state = { causes: [{ ...cause, events: 4000 }, rejected], traffic: traffic(1200, 800) }
 
   expect(findProblems({ ...state, loads: buildLoads({ busyPercent: 95, failingPercent: 1 }) })).toEqual([
@@ -505,7 +543,7 @@ test.each([
   ['TimeoutError', 'arn:aws:sns:eu-central-1:111122223333:orders', /restore the destination/],
   ['DebeziumFeedUnavailable', 'debezium:orders', /restore the destination/],
 ])(
-  'the advice for %s blames the whole destination only if it accepts no events',
+  'outbox status attributes %s to the whole destination only if no other events are being accepted',
   (errorCode, target, wholeDestination) => {
     const causes = [{ ...rejected, errorCode, typeRange: ['Paid', 'Paid'] } as const]
     const report = (paused: Backlog['paused'], contrasts: Contrast[]): string =>
@@ -527,7 +565,7 @@ test.each([
   },
 )
 
-test('a backlog on a read-only server is attributed to the server', () => {
+test('outbox status attributes a backlog to the database server if the server is read-only', () => {
   const causes = [{ ...cause, events: 4000 }]
 
   expect(findProblems({ causes, traffic: traffic(1200, 800), readOnly: true })).toEqual([
@@ -535,7 +573,7 @@ test('a backlog on a read-only server is attributed to the server', () => {
   ])
 })
 
-test('a backlog without recent deliveries gets advice to check the disk', () => {
+test('outbox status suggests checking for a full disk if a backlog has had no deliveries for a minute', () => {
   const causes = [{ ...cause, events: 4000 }]
 
   expect(findProblems({ causes, traffic: traffic(1200, 0), loads: buildLoads({}) })).toEqual([
@@ -543,11 +581,11 @@ test('a backlog without recent deliveries gets advice to check the disk', () => 
   ])
 })
 
-test('a read-only server without a backlog is not reported', () => {
+test('outbox status reports no problem for a read-only database server without a backlog', () => {
   expect(findProblems({ readOnly: true })).toEqual([])
 })
 
-test('a suggested command includes --schema if the schema is not the default', () => {
+test('outbox status adds --schema to a suggested command if the schema is not the default', () => {
   const [problem] = findProblems({ destinations: [{ ...healthyBacklog, paused: accessDenied }] }, 'billing')
 
   expect(problem).toContain('outbox retry --destination orders --status pending --reason "..." --schema billing')
@@ -571,7 +609,7 @@ test.each([
   }
 })
 
-test('the oldest transaction or replication slot that blocks vacuuming is reported with a fix', () => {
+test('outbox status names the oldest transaction or replication slot that blocks vacuuming', () => {
   const slot = {
     kind: 'replication-slot',
     name: 'dr',
@@ -592,7 +630,7 @@ test('the oldest transaction or replication slot that blocks vacuuming is report
   )
 })
 
-test('a single-key backlog is reported as a hot key even if most recent events had other keys', () => {
+test("outbox status names the backlog's only ordering key even if most recent events had another key", () => {
   const causes = [{ ...cause, orderingKey: 'tenant-1', behind: 1500 }]
 
   expect(findProblems({ causes, traffic: traffic(300, 100) })).toEqual([
@@ -600,31 +638,28 @@ test('a single-key backlog is reported as a hot key even if most recent events h
   ])
 })
 
-test('a relay that has reached its restart limit is reported as a problem', () => {
+test('outbox status reports a problem after 10 relay restarts but not after 9', () => {
   expect(findProblems({ scaling: { helpers: 0, restarts: 9 } })).toEqual([])
   expect(findProblems({ scaling: { helpers: 0, restarts: 10 } })).toEqual([
     expect.stringMatching(/^relay problem: the relay was restarted 10 times [^]*check the relay's log/),
   ])
 })
 
-describe('a backlog that is older than the alarm threshold', () => {
+describe('in outbox status, a backlog that is older than the alarm threshold', () => {
   const unavailable = { seconds: 30, errorCode: 'ServiceUnavailable', error: 'try later' }
   const waiting = { ...cause, events: 40, oldestMs: nowMs - 300_000 }
 
   test.each<[string, Partial<DeliveryState>]>([
+    ['its destination is down', { destinations: [{ ...healthyBacklog, paused: unavailable }], causes: [waiting] }],
+    ['its events are being rejected', { causes: [{ ...waiting, errorCode: 'InternalError' }] }],
+    ['its events are being throttled', { causes: [{ ...waiting, errorCode: 'Throttling' }] }],
+    ['it is shrinking', { causes: [waiting], traffic: traffic(0, 100) }],
+    ['it has stalled', { causes: [waiting] }],
     [
-      'at a destination that is down',
-      { destinations: [{ ...healthyBacklog, paused: unavailable }], causes: [waiting] },
-    ],
-    ['that is rejected', { causes: [{ ...waiting, errorCode: 'InternalError' }] }],
-    ['that is throttled', { causes: [{ ...waiting, errorCode: 'Throttling' }] }],
-    ['in a shrinking backlog', { causes: [waiting], traffic: traffic(0, 100) }],
-    ['in a stalled backlog', { causes: [waiting] }],
-    [
-      'behind an event that was just retried',
+      'its first event was just retried',
       { destinations: [{ ...healthyBacklog, ageSeconds: 300 }], causes: [{ ...cause, behind: 39, oldestMs: nowMs }] },
     ],
-  ])('requires action for an event %s', (_, state) => {
+  ])('changes from "recovers automatically" to "Action required" when %s', (_, state) => {
     for (const alarmAgeSeconds of [null, 299]) {
       expect(findProblems({ ...state, alarmAgeSeconds })).toEqual([expect.stringContaining('\nAction required: ')])
     }
@@ -641,7 +676,7 @@ describe('a backlog that is older than the alarm threshold', () => {
   })
 })
 
-test('a discard is suggested first for an event that can never be sent', () => {
+test('outbox status suggests outbox discard for a TooLarge event that can never be sent', () => {
   const tooLarge: Cause = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 2 }
 
   expect(findProblems({ causes: [tooLarge] })).toEqual([
@@ -649,7 +684,7 @@ test('a discard is suggested first for an event that can never be sent', () => {
   ])
 })
 
-test("a retry is suggested first for an oversized event if the endpoint's limit can be raised", () => {
+test("outbox status suggests raising the endpoint's size limit and retrying after Webhook413", () => {
   const tooLarge: Cause = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 2 }
 
   expect(findProblems({ causes: [{ ...tooLarge, errorCode: 'Webhook413' }] })).toEqual([
@@ -677,14 +712,14 @@ test.each([
     /allow .* VPC endpoint policy/,
   ],
   ['AccessDenied', 'denied because no identity-based policy allows the sqs:sendmessage action', /grant the permission/],
-])('the advice for %s is based on the message "%s"', (errorCode, error, advice) => {
+])('outbox status names the limit or policy to change for %s with the message "%s"', (errorCode, error, advice) => {
   const [problem] = findProblems({ causes: [{ ...cause, failed: true, errorCode, error }] })
 
   expect(/Action required: [^]*/.exec(problem!)?.[0]).toMatch(advice)
   expect(problem).toContain('\noutbox retry ')
 })
 
-test('a suggested discard of oversized events excludes those that a higher limit would allow', () => {
+test('outbox status suggests discarding by --id if a higher limit would allow other oversized events', () => {
   const oversized = {
     ...cause,
     failed: true,
@@ -716,7 +751,7 @@ test.each([
   }
 })
 
-test('a retry is still suggested for a failed event whose error was erased', () => {
+test('outbox status still suggests a retry for a failed event whose error message was erased', () => {
   const failed: Cause = { ...cause, failed: true, errorCode: 'InternalError', error: '[erased]' }
 
   expect(findProblems({ causes: [failed] })).toEqual([
@@ -742,7 +777,7 @@ test.each([
   expect(diagnoseWithLimit(1000)).toMatch(/run more relays/)
 })
 
-test('a backlog caused by maxPerSecond is reported only above its alarm threshold', () => {
+test("outbox status reports a backlog caused by maxPerSecond only above the alarm's age threshold", () => {
   const state = { causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 540), loads: buildLoads({}) }
   const findWithLimits = (maxPerSecond: number, seconds: number): readonly string[] =>
     findProblems({
@@ -756,7 +791,7 @@ test('a backlog caused by maxPerSecond is reported only above its alarm threshol
   expect(findWithLimits(1000, 86_400)).toEqual([expect.stringContaining('Action required')])
 })
 
-test('unrouted events with ordering keys get a warning that later events overtake them', () => {
+test('outbox status warns that later events overtake unrouted events only if those have ordering keys', () => {
   const destinations = [{ ...healthyBacklog, destination: '', configured: false }]
   const unrouted = (keyRange: Cause['keyRange']): string =>
     findProblems({ destinations, causes: [{ ...cause, destination: '', keyRange }] }).join()

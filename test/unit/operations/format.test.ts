@@ -43,7 +43,7 @@ test('printableJson escapes control characters without changing the parsed value
   expect(JSON.parse(escaped)).toEqual(value)
 })
 
-test('JSON is indented without being parsed, even if it is truncated', () => {
+test('indentJson indents complete or truncated JSON without rounding large numbers', () => {
   const value = { a: [1, { b: 'x, "y": [' }], c: {}, d: [] }
 
   expect(indentJson(JSON.stringify(value))).toBe(JSON.stringify(value, null, 2))
@@ -53,7 +53,7 @@ test('JSON is indented without being parsed, even if it is truncated', () => {
 test.each([
   ['deep', '['.repeat(10_000) + ']'.repeat(10_000)],
   ['wide', `${'['.repeat(15)}${'0,'.repeat(100_000)}0${']'.repeat(15)}`],
-])('indentation adds little to very %s JSON', (_, json) => {
+])('indentJson adds fewer than 1,000 characters to very %s JSON', (_, json) => {
   const indented = indentJson(json)
 
   expect(indented.length).toBeLessThan(json.length + 1000)
@@ -68,7 +68,7 @@ test.each([
   ['kafka://one:9092,two:9092/orders', 'orders'],
   ['amqps://broker:5671#orders', 'orders'],
   ['debezium:orders', 'orders'],
-])('the target %s is labeled %s', (target, label) => {
+])('the destination address %s is shortened to %s for display', (target, label) => {
   expect(shortTarget(target)).toBe(label)
 })
 

@@ -55,7 +55,7 @@ function findRisk({ diagnostic, target, cause }: Problem): string | null {
   return findDiagnosticRisk(diagnostic, state as unknown as DeliveryState)
 }
 
-describe('a diagnostic', () => {
+describe('the advice in outbox status', () => {
   const misspelled = finding('destination-not-configured', { actions: [{ action: 'reroute', filter: { to: 'bus' } }] })
   const hotKey = { bottleneck: { kind: 'hot-key' } }
   const invalid = { failed: true, errorCode: 'TooLarge' }
@@ -74,24 +74,27 @@ describe('a diagnostic', () => {
     ['a deleted FIFO queue', rejection({ errorCode: 'QueueDoesNotExist' }, `${QUEUE}.fifo`), /pause the destination/],
     ['a deleted topic', rejection({ errorCode: 'NotFound' }, TOPIC), /wait 15 minutes/],
     ['a replaced topic', finding('destination-paused', { waitsFor: 'subscribers' }, TOPIC), /wait 15 minutes/],
-  ])('states the risk of its fix for %s', (_, problem, risk) => {
+  ])('warns about the side effects of the suggested fix for %s', (_, problem, risk) => {
     expect(findRisk(problem)).toMatch(risk)
   })
 
   test.each<[string, Problem]>([
     ['an ordinary retry', rejection({}, `${QUEUE}.fifo`)],
     ['a hot key that recovers automatically', finding('backlog-late', { ...hotKey, heals: true })],
-    ['a misspelled destination without keys', { ...misspelled, cause: { ...baseCause, ...WITHOUT_KEYS } }],
-    ['a destination that must be deployed', finding('destination-not-configured')],
+    [
+      'a misspelled destination whose events have no ordering keys',
+      { ...misspelled, cause: { ...baseCause, ...WITHOUT_KEYS } },
+    ],
+    ['a destination that is not configured yet', finding('destination-not-configured')],
     ['a deleted standard queue', rejection({ errorCode: 'QueueDoesNotExist' })],
     ['a replaced bus', finding('destination-paused', { waitsFor: 'subscribers' }, BUS)],
     ['a topic that an operator paused', finding('destination-paused', {}, TOPIC)],
-  ])('states no risk for %s', (_, problem) => {
+  ])('has no risk warning for %s', (_, problem) => {
     expect(findRisk(problem)).toBeNull()
   })
 
   test.each(['InvalidHeader', 'HeadersTooLarge'])(
-    'for %s has the error kind "other" and suggests a retry first',
+    'suggests redrive before discard or reroute for events that failed with %s',
     (errorCode) => {
       const { diagnostic } = rejection({ ...badHeader, errorCode })
 
@@ -114,14 +117,14 @@ test.each<HealthResult>([
   { name: 'trigger', ok: false, fix: 'enable it' },
   { name: 'lost', ok: false, events: 1, repaired: 0 },
   { name: 'orphans', ok: false, events: 1 },
-])('doctor prints a risk warning before the suggested command if the $name check fails', (result) => {
+])('outbox doctor prints a risk warning before the suggested command if the $name check fails', (result) => {
   const [check] = describeHealth({ results: [result], stoppedAt: 'vacuum', error: new Error('stopped') }, 'outbox')
 
   expect(check?.lines?.at(-2)).toMatch(/^Risk: .* after any newer events/)
   expect(check?.lines?.at(-1)).toMatch(/^outbox /)
 })
 
-test('a replay warns about load only above 1,000 events', () => {
+test('outbox replay warns about overload only if it selects more than 1,000 events', () => {
   const findLoadRisk = (events: number) => findReplayRisk({ filter: {}, events, hasOrderingKeys: false } as Selection)
 
   expect(findLoadRisk(1000)).not.toContain('overload')

@@ -20,7 +20,7 @@ const rawJson = json.map((value) =>
 const OUTSIDE_XML = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/u
 
 describe('a CloudEvent', () => {
-  it('encodes any event as valid JSON with only allowed characters and an equivalent payload', () => {
+  it('is valid JSON with only XML-safe characters and an equivalent payload for any event', () => {
     fc.assert(
       fc.property(rawJson, text, fc.option(text), fc.dictionary(text, text), (payload, key, aggregateId, headers) => {
         const event = outboundEvent({ payload, orderingKey: key, aggregateId, headers: JSON.stringify(headers) })

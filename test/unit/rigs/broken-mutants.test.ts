@@ -40,16 +40,20 @@ const BROKEN: readonly [string, Mutant, string][] = [
   ['reads a renamed member of an imported type', createMutant('lease.old'), ': old.'],
   ['destructures a renamed member', createMutant('0, { old } = lease'), ': old.'],
   ['passes a renamed key', createMutant('this.renew({ ...lease, old: 0 })'), ': old.'],
-  ['has a stale name in its second edit', createMutant('0', { also: { find: '{}', replace: '{ old }' } }), ': old.'],
+  [
+    'has an undeclared name in its "also" replacement',
+    createMutant('0', { also: { find: '{}', replace: '{ old }' } }),
+    ': old.',
+  ],
   ['reads a renamed SQL parameter', createMutant('p_old', { file: 'renew.sql' }), ': p_old.'],
   ['changes nothing', createMutant('100'), 'changes nothing'],
-  ['no longer applies', createMutant('0', { find: '200' }), 'has its text 0 times'],
+  ['searches for text that is not in the file', createMutant('0', { find: '200' }), 'has its text 0 times'],
 ]
 const VALID: readonly [string, Mutant][] = [
   ['uses declared names', createMutant('lease.seconds + this.#margin')],
   ['uses globals and packages', createMutant('sleep.for(Math.abs(process.pid), undefined)')],
   ['declares its own names', createMutant('[{ count: 1 }].map(({ count }) => count)')],
-  ['only breaks a type rule', createMutant('this.stop(null)')],
+  ['has a type error but no undeclared names', createMutant('this.stop(null)')],
   ['uses a declared SQL parameter', createMutant('p_seconds', { file: 'renew.sql' })],
 ]
 
@@ -57,10 +61,10 @@ const VALID: readonly [string, Mutant][] = [
 const mutants = [...BROKEN, ...VALID].map(([, mutant]) => mutant)
 const problems = findBrokenMutants(mutants, root)
 
-test.each(BROKEN)('a mutant is broken if it %s', (_, mutant, message) => {
+test.each(BROKEN)('findBrokenMutants reports a mutation testing edit that %s', (_, mutant, message) => {
   expect(problems.get(mutant)).toContain(message)
 })
 
-test.each(VALID)('a mutant is valid if it %s', (_, mutant) => {
+test.each(VALID)('findBrokenMutants accepts a mutation testing edit that %s', (_, mutant) => {
   expect(problems.get(mutant)).toBeUndefined()
 })

@@ -10,8 +10,8 @@ const judgeRun = (changes: Partial<Evidence>) => judge({ ...good, ...changes })
 const overrideSettlementA = (changes: Partial<SettledEvent>) => [settled('a', changes), good.settled[1]!]
 const [responseA, responseC, responseD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
-describe('the chaos check for attempts that count toward maxAttempts (promise 6)', () => {
-  it('allows an uncounted first attempt if its destination may have been in a backoff', () => {
+describe("the chaos test's check of which attempts the relay counted toward maxAttempts (promise 6)", () => {
+  it('reports no miscount for an uncounted first attempt after a request to the same destination failed', () => {
     const afterFailure = (destination: string, triedMs: number | null): number => {
       const failure = response('c', { destination, atMs: 1, kind: 'whole', code: null, besideAccepted: false })
       return judgeRun({ responses: [failure, ...good.responses], settled: overrideSettlementA({ triedMs }) }).figures
@@ -25,13 +25,13 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
 
   it.each<[string, Partial<Evidence>, Record<string, number>, RegExp]>([
     [
-      'a counted attempt if the destination accepted no other event',
+      'an attempt was counted although the destination accepted no other event',
       { responses: [response('a', { besideAccepted: false }), responseD] },
       { wronglyCharged: 1 },
       /event a at queue was charged 1 for InternalError, and did not cause it/,
     ],
     [
-      'a counted attempt if other events were accepted only before the claim',
+      'an attempt was counted although the destination had accepted nothing since the event was claimed',
       {
         responses: [response('a', { atMs: 2500, kind: 'whole', code: null }), accepted('c'), responseD],
         settled: overrideSettlementA({ atMs: 2600, claimedMs: 2400, charged: 1, attempts: 1 }),
@@ -40,7 +40,7 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
       /event a at queue was charged/,
     ],
     [
-      'a counted attempt if other events were accepted only before the previous attempt',
+      'a retry was counted although the destination had accepted nothing since the previous attempt',
       {
         settled: [
           ...good.settled,
@@ -51,13 +51,13 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
       /event a at queue was charged/,
     ],
     [
-      'a counted attempt if only another destination accepted events',
+      'an attempt was counted although only another destination accepted events',
       { responses: [responseA, accepted('c', { destination: 'topic' }), responseD] },
       { wronglyCharged: 1 },
       /event a at queue was charged/,
     ],
     [
-      'a counted attempt that was throttled',
+      'a throttled attempt was counted',
       {
         settled: overrideSettlementA({ charged: 1, attempts: 1, code: 'RequestThrottled' }),
         responses: [response('a', { code: 'RequestThrottled' }), responseC, responseD],
@@ -66,13 +66,13 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
       /event a at queue was charged/,
     ],
     [
-      'a counted attempt if the event was never sent',
+      'an attempt was counted for an oversized event that was never sent',
       { settled: overrideSettlementA({ failed: true, charged: 1, attempts: 1, code: 'PayloadTooLarge' }) },
       { wronglyCharged: 1 },
       /event a at queue was charged/,
     ],
     [
-      'a counted attempt that got no response',
+      'an attempt that timed out was counted',
       {
         settled: [
           ...good.settled,
@@ -83,13 +83,13 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
       /event a at queue was charged 1 for TimeoutError/,
     ],
     [
-      'an uncounted attempt if another event in the batch was accepted',
+      'a rejection was not counted although another event in the batch was accepted',
       { settled: overrideSettlementA({}) },
       { wronglyCharged: 1 },
       /event a at queue was not charged for InternalError, though it caused it/,
     ],
     [
-      'an uncounted attempt if the response omitted the event but accepted another',
+      'an attempt was not counted although the response omitted the event and accepted another',
       {
         settled: overrideSettlementA({ code: 'UnknownEntry' }),
         responses: [response('a', { kind: 'missing', code: 'UnknownEntry' }), responseC, responseD],
@@ -98,7 +98,7 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
       /event a at queue was not charged/,
     ],
     [
-      'an uncounted attempt if another event was claimed and delivered since the previous attempt',
+      'a failed retry was not counted although another event had been delivered since the previous attempt',
       {
         settled: [
           ...good.settled,
@@ -110,32 +110,32 @@ describe('the chaos check for attempts that count toward maxAttempts (promise 6)
       /event a at queue was not charged for ServiceUnavailable/,
     ],
     [
-      'an uncounted attempt that was rejected for invalid content',
+      'a rejection for invalid content was not counted',
       { settled: [good.settled[0]!, settled('d', { failed: true, code: 'InvalidMessageContents' })] },
       { wronglyCharged: 1 },
       /event d at queue was not charged/,
     ],
     [
-      'an attempt that was counted twice',
+      'one attempt was counted twice',
       { settled: overrideSettlementA({ charged: 2, attempts: 2 }) },
       { wronglyCharged: 1 },
       /event a at queue was charged 2/,
     ],
-  ])('reports %s', (_, changes, expectedStats, violation) => {
+  ])('reports a miscount if %s', (_, changes, expectedStats, violation) => {
     const verdict = judgeRun(changes)
 
     expect(verdict.violations.filter((line) => violation.test(line))).toHaveLength(1)
     expect(verdict.figures).toMatchObject(expectedStats)
   })
 
-  it('allows a counted or uncounted attempt if either of two responses may have been recorded', () => {
+  it("reports no miscount if the relay could have recorded either a rejection that counts or one that doesn't", () => {
     const responses = [...good.responses, response('a', { atMs: 950, besideAccepted: false })]
 
     expect(judgeRun({ responses }).figures.wronglyCharged).toBe(0)
     expect(judgeRun({ responses, settled: overrideSettlementA({}) }).figures.wronglyCharged).toBe(0)
   })
 
-  it('allows a counted or uncounted attempt if a concurrent request was accepted', () => {
+  it('lets the relay count a rejection or not if another request was accepted at about the same time', () => {
     const responses = [response('a', { besideAccepted: false }), accepted('c', { atMs: 950 }), responseD]
 
     for (const charged of [0, 1]) {

@@ -15,7 +15,7 @@ const emptyDatabase: ChaosDatabase = {
 }
 
 describe('the data collected after a chaos run', () => {
-  it('has each gauge that the monitor emits', async () => {
+  it('includes a value from the database for every backlog gauge that the monitor emits', async () => {
     const emitted: string[] = []
 
     await measureBacklog({
@@ -28,7 +28,7 @@ describe('the data collected after a chaos run', () => {
     expect(Object.keys(await readGauges(emptyDatabase)).sort()).toEqual(emitted.sort())
   })
 
-  it('has each counter that chaos.md lists', async () => {
+  it('includes exactly the counter metrics that docs/contributing/chaos.md lists', async () => {
     const document = await readFile(new URL('../../../docs/contributing/chaos.md', import.meta.url), 'utf8')
     const [row = ''] = document.split('\n').filter((line) => line.includes('never count more than happened'))
     const documentedNames = [...row.matchAll(/`([A-Z]\w+)`/g)].map(([, name]) => name!)
@@ -47,13 +47,13 @@ describe('a failed operator action in a chaos run', () => {
   const operateWithError = (error: Error) => operate({ serverVersion, execute: () => Promise.reject(error) }, call)
   const sqlError = (kind: SqlFailureKind) => new SqlError(kind, 'no', { errorName: 'DatabaseErrorException' })
 
-  it('is not a violation while the database is down', async () => {
+  it('is not recorded as a failure if the database error is transient', async () => {
     for (const kind of ['not-executed', 'rolled-back', 'ambiguous', 'transaction-lost'] as const) {
       expect(await operateWithError(sqlError(kind))).toEqual({ action: 'redrive', events: null, failure: null })
     }
   })
 
-  it('is reported with its error if the failure is not transient', async () => {
+  it('is recorded as a failure after a permanent SQL error or a TypeError', async () => {
     expect(await operateWithError(sqlError('permanent'))).toMatchObject({ events: null, failure: 'SqlError: no' })
     expect(await operateWithError(new TypeError('bug'))).toMatchObject({ failure: 'TypeError: bug' })
   })

@@ -7,11 +7,23 @@ import { LedgerSink } from '../../rigs/ledger/sink.js'
 // oracles.test.ts covers the ledger's exemptions.
 
 it.each([
-  ['reordering across different keys', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
-  ['a late duplicate', [0, 1, 2, 3, 0], { lost: 0, outOfOrder: 0, duplicates: 1 }],
-  ['an out-of-order event that is redelivered in order', [2, 0, 1, 2, 3], { lost: 0, outOfOrder: 1, duplicates: 1 }],
-  ['one lost and one duplicated event', [0, 1, 1, 2], { lost: 1, outOfOrder: 0, duplicates: 1 }],
-])('the delivery checker counts losses, duplicates and order violations given %s', async (_, numbers, expected) => {
+  ['accepts reordering across different keys', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
+  [
+    'counts a late duplicate as a duplicate but not as out of order',
+    [0, 1, 2, 3, 0],
+    { lost: 0, outOfOrder: 0, duplicates: 1 },
+  ],
+  [
+    'counts an early event as out of order even if it is redelivered in order',
+    [2, 0, 1, 2, 3],
+    { lost: 0, outOfOrder: 1, duplicates: 1 },
+  ],
+  [
+    'reports a lost event even if a duplicate makes the total match',
+    [0, 1, 1, 2],
+    { lost: 1, outOfOrder: 0, duplicates: 1 },
+  ],
+])("the test rigs' delivery checker %s", async (_, numbers, expected) => {
   const arrivals = new Arrivals()
   for (const number of numbers) {
     arrivals.record(String(number), 'queue', 0)
@@ -35,11 +47,16 @@ it.each([
 })
 
 it.each([
-  ['reports a 3 s wait without an exemption', {}, [], 1],
-  ['allows a 3 s wait if an exemption began within the limit', {}, [{ fromMs: 500, toMs: 2500 }], 0],
-  ['reports a 3 s wait if its exemption began after the limit', {}, [{ fromMs: 1500, toMs: 2500 }], 1],
-  ['allows a 3 s wait if the machine stalled', { uncounted: [{ fromMs: 0, toMs: 2500 }] }, [], 0],
-])('with a 1 s latency limit, the delivery checker %s', (_, options, excuses, waitedTooLong) => {
+  ['reports an event that took 3 s', {}, [], 1],
+  ['allows 3 s if a period of permitted delay began within the first second', {}, [{ fromMs: 500, toMs: 2500 }], 0],
+  [
+    'reports 3 s if a period of permitted delay began only after the first second',
+    {},
+    [{ fromMs: 1500, toMs: 2500 }],
+    1,
+  ],
+  ['allows 3 s if the test machine stalled for 2.5 s', { uncounted: [{ fromMs: 0, toMs: 2500 }] }, [], 0],
+])("with a 1 s latency limit, the test rigs' delivery checker %s", (_, options, excuses, waitedTooLong) => {
   const arrival = { rank: 0, firstMs: 3000, lastMs: 3000, count: 1 }
   const entry = {
     id: '1',

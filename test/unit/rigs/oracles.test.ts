@@ -44,7 +44,7 @@ describe('the checks after a chaos run', () => {
     })
   })
 
-  it('report a write that failed during an unrelated transaction', () => {
+  it('report a violation if a write failed while an unrelated bulk import was running', () => {
     expect(
       judge({ ...good, unrelatedWrites: [{ workload: 'bulk import', error: '55P03', exemptRetries: 0 }] }),
     ).toMatchObject({
@@ -53,7 +53,7 @@ describe('the checks after a chaos run', () => {
     })
   })
 
-  it('report a run that never tested a write during an unrelated transaction', () => {
+  it('report a violation if the run never tested a write during an unrelated transaction', () => {
     expect(judge({ ...good, unrelatedWrites: [] }).violations).toEqual(['no unrelated write was checked'])
   })
 
@@ -109,7 +109,7 @@ describe('the checks after a chaos run', () => {
     ],
     ...(['ready', 'waiting', 'parked', 'blocking', 'leased', 'inNoState', 'inTwoStates'] as const).map(
       (state): [string, Partial<Evidence>, Record<string, number>, RegExp] => [
-        `events that are stuck at the end (${state})`,
+        `events left in the queue with the state "${state}"`,
         { left: { ...good.left, [state]: 3 } },
         { stuck: 3 },
         new RegExp(`stuck: 3 ${state}`),
@@ -156,7 +156,7 @@ describe('the checks after a chaos run', () => {
       /event c at topic {2}took effect 0 times/,
     ],
     [
-      'a replay that was not processed again',
+      'a replayed event that the consumer did not process again',
       { applied: without(good.applied, 'a at queue r1') },
       {},
       /event a at queue r1 took effect 0 times/,
@@ -174,31 +174,31 @@ describe('the checks after a chaos run', () => {
       /failed without a reason: event a at queue, InternalError, 3 attempts/,
     ],
     [
-      'an event that failed with CrashedRelays',
+      'an event that was marked as failed for crashing relays (CrashedRelays)',
       { settled: overrideSettlementA({ failed: true, code: 'CrashedRelays' }), responses: [responseC, responseD] },
       {},
       /failed without a reason: event a at queue, CrashedRelays, 0 attempts/,
     ],
     [
-      'a failed event that no relay marked as failed',
+      'a failed event without a record of any relay failing it',
       { settled: [good.settled[0]!] },
       {},
       /failed, and nobody failed it: event d at queue/,
     ],
     [
-      'a gauge that differs from the tables',
+      'a FailedEvents gauge that differs from the count in the database',
       { gauges: [{ name: 'FailedEvents', gauge: 2, least: 1, most: 1 }] },
       {},
       /gauge FailedEvents is 2, the tables say 1/,
     ],
     [
-      'a metric that overcounts',
+      'a metric that counts more deliveries than occurred',
       { counts: [{ name: 'DeliveryLatency', counted: 4, happened: 3 }] },
       {},
       /metric DeliveryLatency adds up to 4, but it happened 3 times/,
     ],
     [
-      'an action that failed while the database was up',
+      'an operator action that failed with a SQL syntax error',
       { acts: [buildAction('release', { events: null, failure: 'SqlError: syntax error' })] },
       {},
       /operator: release failed: SqlError: syntax error/,
@@ -215,22 +215,27 @@ describe('the checks after a chaos run', () => {
       {},
       /discard changed 2 events/,
     ],
-    ['a relay process that crashes', { crashes: ['process-1 ended by itself'] }, {}, /ended by itself/],
+    ['a relay process that exited unexpectedly', { crashes: ['process-1 ended by itself'] }, {}, /ended by itself/],
     [
-      'a run in which no batch had two messages with the same key',
+      'a run that never tested a batch with two messages with the same key',
       { keyBatches: 0 },
       { keyBatches: 0 },
       /no batch held two/,
     ],
-    ['a run without a dead letter', { deadLetters: 0 }, { deadLetters: 0 }, /no consumer met this fault: dead letter/],
     [
-      'a run in which no consumer died',
+      'a run that never tested dead-lettering a message',
+      { deadLetters: 0 },
+      { deadLetters: 0 },
+      /no consumer met this fault: dead letter/,
+    ],
+    [
+      'a run that never tested a consumer crash',
       { consumerFaults: { ...good.consumerFaults, death: 0 } },
       {},
       /this fault: death/,
     ],
-    ['a cleanup that deletes nothing', { expired: 20, deleted: 0 }, {}, /deleted none of 20 events/],
-  ])('report %s', (_, changes, expectedStats, violation) => {
+    ['a cleanup that deleted none of 20 expired events', { expired: 20, deleted: 0 }, {}, /deleted none of 20 events/],
+  ])('report a violation for %s', (_, changes, expectedStats, violation) => {
     const verdict = judgeRun(changes)
 
     expect(verdict.violations.filter((line) => violation.test(line))).toHaveLength(1)
@@ -253,7 +258,7 @@ describe('the checks after a chaos run', () => {
         settled: overrideSettlementA({ failed: true, charged: 1, attempts: 4 }),
       },
     ],
-  ])('do not enforce the order %s', (_, changes) => {
+  ])('allow out-of-order delivery %s', (_, changes) => {
     const early = new Map([...good.delivered, ['b at queue', { firstSentMs: 1000, messages: 1 }]])
 
     expect(judgeRun({ ...changes, delivered: early }).violations).toEqual([])
@@ -283,11 +288,11 @@ describe('the checks after a chaos run', () => {
     expect(figures.effectsOutOfOrder).toBe(overtaking.length)
   })
 
-  it('do not require consumer faults in a scenario that injects none', () => {
+  it('do not require a dead-lettered message in a scenario without consumer faults', () => {
     expect(judgeRun({ scenario: scenarios.destinations, deadLetters: 0 }).violations).toEqual([])
   })
 
-  it('do not enforce order across destinations', () => {
+  it('allow events with the same key to arrive out of order at different destinations', () => {
     const other = [committed('a', 1), committed('b', 2, { destination: 'topic' }), ...good.committed.slice(2)]
     const delivered = new Map([
       ...without(good.delivered, 'b at queue'),
@@ -309,19 +314,19 @@ describe('the checks after a chaos run', () => {
 
   it.each<[string, Partial<Evidence>]>([
     [
-      'random actions find nothing to change',
+      'randomly chosen operator actions change no events',
       { acts: [buildAction('replay'), buildAction('replay', { events: null }), buildAction('replay')] },
     ],
-    ['cleanup deleted something', { expired: 20, deleted: 1 }],
+    ['cleanup deleted only one of 20 expired events', { expired: 20, deleted: 1 }],
   ])('report no violation when %s', (_, changes) => {
     expect(judgeRun(changes).violations).toEqual([])
   })
 
   it.each<[string, Partial<SettledEvent>, Partial<EventResponse>]>([
-    ['it can never be sent', { code: 'PayloadTooLarge' }, {}],
+    ['it is too large to send', { code: 'PayloadTooLarge' }, {}],
     ['its content was rejected', { code: 'MalformedDetail', charged: 1, attempts: 1 }, { code: 'MalformedDetail' }],
-    ['its attempts are used up', { charged: 1, attempts: 4 }, {}],
-  ])('accept that an event failed because %s', (_, failure, rejection) => {
+    ['it reached maxAttempts', { charged: 1, attempts: 4 }, {}],
+  ])('report no violation if an event failed because %s', (_, failure, rejection) => {
     const failing = settled('d', { failed: true, ...failure })
 
     expect(

@@ -73,7 +73,7 @@ const service: LocalService = {
   stop: () => Promise.resolve(),
 }
 
-describe.each(['sqs', 'sns', 'events'] as const)('%s responses observed by the fault injector', (name) => {
+describe.each(['sqs', 'sns', 'events'] as const)('the chaos test\'s log of "%s" service responses', (name) => {
   async function recordResponses(...rules: FaultSetting['rules']) {
     const faults = new Faults()
     faults.set({ rules })
@@ -92,11 +92,11 @@ describe.each(['sqs', 'sns', 'events'] as const)('%s responses observed by the f
   const commonFields = { destination: { sqs: 'queue', sns: 'topic', events: 'bus' }[name], atMs: 1 }
   const forAllEvents = (fields: object) => ids.map((eventId) => ({ eventId, ...commonFields, ...fields }))
 
-  it('mark every entry as accepted if no fault is injected', async () => {
+  it('marks every batch entry as accepted if no fault is injected', async () => {
     expect(await recordResponses()).toEqual(forAllEvents({ kind: 'accepted', code: null, besideAccepted: true }))
   })
 
-  it('record that rejected and missing entries shared a request with an accepted entry', async () => {
+  it('notes for a rejected or omitted entry that another entry in its batch was accepted', async () => {
     const responses = await recordResponses(
       { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
       { service: name, match: ids[2], fault: { kind: 'entry-missing' } },
@@ -109,20 +109,23 @@ describe.each(['sqs', 'sns', 'events'] as const)('%s responses observed by the f
     ])
   })
 
-  it('record that no other entry was accepted if all were rejected', async () => {
+  it('shows no accepted entry in a batch if an error is injected for every entry', async () => {
     const responses = await recordResponses({ service: name, fault: { kind: 'entry-error', code: 'InternalError' } })
 
     expect(responses).toEqual(forAllEvents({ kind: 'refused', code: 'InternalError', besideAccepted: false }))
   })
 
-  it.each(['drop-reply', 'reset', 'throttle'] as const)('have no per-entry results after a %s fault', async (kind) => {
-    const responses = await recordResponses(
-      { service: name, fault: { kind } },
-      { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
-    )
+  it.each(['drop-reply', 'reset', 'throttle'] as const)(
+    'marks the whole request as failed after a %s fault',
+    async (kind) => {
+      const responses = await recordResponses(
+        { service: name, fault: { kind } },
+        { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
+      )
 
-    expect(responses).toEqual(forAllEvents({ kind: 'whole', code: null, besideAccepted: false }))
-  })
+      expect(responses).toEqual(forAllEvents({ kind: 'whole', code: null, besideAccepted: false }))
+    },
+  )
 })
 
 describe('the chaos rig’s metrics', () => {

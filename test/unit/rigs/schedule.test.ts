@@ -7,7 +7,7 @@ import { buildChaosSchedule } from '../../rigs/chaos/schedule.js'
 
 const options = { seed: 7, seconds: 60, relays: 4, writers: 8, scenario: 'mixed', runtime: 'lambda' } as const
 
-describe('a seed of the chaos rig', () => {
+describe("the chaos test's random seed", () => {
   it("determines the fault schedule and the writers' operations", () => {
     expect(buildChaosSchedule(options)).toEqual(buildChaosSchedule(options))
     expect(planOperations(options, 0)).toEqual(planOperations(options, 0))
@@ -31,10 +31,10 @@ describe('a seed of the chaos rig', () => {
   })
 })
 
-describe('a schedule of the chaos rig', () => {
+describe("the chaos test's fault schedule", () => {
   const buildLongSchedule = () => buildChaosSchedule({ ...options, seconds: 600, relays: 16 })
 
-  it('includes every request fault except "swallow" for SQS, SNS, EventBridge and the Data API', () => {
+  it('injects errors, latency, resets, throttling and lost responses into all four AWS services', () => {
     const { phases } = buildLongSchedule()
     const kinds = (service: string) =>
       new Set(
@@ -49,7 +49,7 @@ describe('a schedule of the chaos rig', () => {
     expect([...kinds('rds-data')].sort()).toEqual([...requestFaults, 'resuming'].sort())
   })
 
-  it('includes every process and database fault', () => {
+  it('includes relay kills, freezes, timeouts, deployments and database crashes', () => {
     const { faults } = buildLongSchedule()
 
     expect(new Set(faults.map(({ kind }) => kind))).toEqual(
@@ -94,7 +94,7 @@ describe('a schedule of the chaos rig', () => {
     expect(new Set(kinds)).toEqual(new Set(['crash-database', 'cut-sockets', 'hang-sockets', 'drop-reply']))
   })
 
-  it('injects only entry error codes that are listed in faultClassByCode', () => {
+  it('injects only batch entry error codes that the post-run checks can classify (faultClassByCode)', () => {
     const codes = buildChaosSchedule({ ...options, seconds: 600 }).phases.flatMap(({ rules }) =>
       rules.flatMap(({ fault }) => (fault.kind === 'entry-error' ? [fault.code] : [])),
     )
@@ -103,11 +103,11 @@ describe('a schedule of the chaos rig', () => {
   })
 })
 
-describe('the chaos rig’s writers', () => {
+describe("the chaos test's simulated writers", () => {
   const operations = Array.from({ length: 8 }, (_, writer) => planOperations({ seed: 7, seconds: 600 }, writer)).flat()
   const events = operations.flatMap((operation) => operation.events)
 
-  it('commit and roll back using the writer or plain SQL, including long or idempotent transactions', () => {
+  it('commit and roll back using the library or plain SQL, including long or idempotent transactions', () => {
     for (const by of ['writer', 'sql'] as const) {
       for (const end of ['commit', 'rollback'] as const) {
         expect(operations.some((operation) => operation.by === by && operation.end === end)).toBe(true)
@@ -141,7 +141,7 @@ describe('the chaos rig’s writers', () => {
     expect(events.some(({ availableInMs }) => (availableInMs ?? 0) < -3_600_000)).toBe(true)
   })
 
-  it('commit more than 25,000 events in 600 s', () => {
+  it('are scheduled to commit more than 25,000 events in a 600 s run', () => {
     const committed = operations.filter(({ end }) => end === 'commit').flatMap((operation) => operation.events)
 
     expect(committed.length).toBeGreaterThan(25_000)
@@ -149,7 +149,7 @@ describe('the chaos rig’s writers', () => {
 })
 
 describe('the chaos CLI', () => {
-  it('uses a new seed unless one is specified', () => {
+  it('uses the generated default seed unless --seed is specified', () => {
     expect(readChaosOptions([], 4711)).toMatchObject({ seed: 4711, seconds: 60, scenario: 'mixed', output: 'text' })
     expect(readChaosOptions(['--seed', '0', '--json'], 4711)).toMatchObject({ seed: 0, output: 'json' })
   })
@@ -163,7 +163,7 @@ describe('the chaos CLI', () => {
       ['--scenario', 'flood'],
       '--scenario is "flood"; allowed: mixed, database, destinations, processes, consumers, calm, snapshot',
     ],
-  ])('rejects %s', (args, message) => {
+  ])('rejects the arguments %s', (args, message) => {
     expect(() => readChaosOptions(args, 1)).toThrow(message)
   })
 })

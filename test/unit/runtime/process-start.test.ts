@@ -56,7 +56,7 @@ function start(options: Partial<RunRelayOptions>): Promise<unknown> {
 }
 
 it.each(['ResourceNotFoundException', 'AccessDeniedException'])(
-  'a process exits at startup if reading its secret fails with %s',
+  'runRelay fails at startup if reading the database secret fails with %s',
   async (name) => {
     errorName = name
 
@@ -68,20 +68,20 @@ it.each(['ResourceNotFoundException', 'AccessDeniedException'])(
   },
 )
 
-it('a process exits at startup if it uses IAM authentication without a region', async () => {
+it('runRelay fails at startup if it uses IAM authentication without a region', async () => {
   await expect(start({ databaseUrl: `${databaseUrl}?auth=iam` })).rejects.toThrow(
     'auth=iam needs AWS credentials and a region',
   )
 })
 
-it('a process exits at startup if the Data API cannot read its secret', async () => {
+it('runRelay fails at startup if the Data API cannot read the database secret', async () => {
   errorName = 'SecretsErrorException'
   const cluster = { clusterArn: 'arn:aws:rds:xx-start-1:111122223333:cluster:shop', secretArn, database: 'shop' }
 
   await expect(start({ config: { ...config, cluster }, databaseUrl: undefined })).rejects.toThrow(errorName)
 })
 
-it('a process keeps running while Secrets Manager throttles it', async () => {
+it('runRelay keeps running while Secrets Manager throttles it', async () => {
   errorName = 'ThrottlingException'
 
   await expect(start({ secretArn })).resolves.toMatchObject({ delivered: 0 })
@@ -91,7 +91,7 @@ it.each([
   ['a URL object', new URL('postgres://relay:hunter2@localhost/shop'), 'a URL object'],
   ['a plain object', { password: 'hunter2' }, 'an object'],
   ['null', null, 'null'],
-])('a databaseUrl that is %s is rejected without quoting its value', async (_, value, kind) => {
+])('runRelay throws a ConfigurationError that names only the type if databaseUrl is %s', async (_, value, kind) => {
   await expect(start({ databaseUrl: value as never })).rejects.toMatchObject({
     name: 'ConfigurationError',
     message: `databaseUrl is ${kind}; allowed: a string that starts with postgres:// or mysql://`,

@@ -25,7 +25,7 @@ function createEmptySecrets() {
   return { versions, client: { send } as unknown as SecretsManagerClient }
 }
 
-it('only empty secrets are filled with a user and password', async () => {
+it('fillEmptySecrets stores a database user and password only in secrets that are empty', async () => {
   const { client, versions } = createEmptySecrets()
 
   versions.relay.put(randomUUID(), '{"username":"shop_relay_2","password":"rotated"}', ['AWSCURRENT'])
@@ -48,7 +48,7 @@ it('two concurrent migrations store only one password per secret', async () => {
   expect(Object.values(versions).map((secret) => Object.keys(secret.list()).length)).toEqual([1, 1])
 })
 
-it('an unreadable secret is not treated as empty', async () => {
+it('fillEmptySecrets fails with SecretUnreadable instead of overwriting a secret that it cannot read', async () => {
   const sent: unknown[] = []
   const send = (command: unknown) => {
     sent.push(command)

@@ -11,7 +11,7 @@ const getReason = (check: ReturnType<typeof checkSchema>) => (check.ok ? null : 
 describe('the schema check of a compatible outbox', () => {
   test.each([
     ['the current schema version', meta],
-    ['an outbox that has no installation yet', { ...meta, installation: null }],
+    ['an outbox that has no installation name yet', { ...meta, installation: null }],
     ['a newer schema that still supports this release', { ...meta, schemaVersion: schemaVersion + 7 }],
     ['a schema whose minimum relay version is this release', { ...meta, minRelayVersion: '0.10.2' }],
     ['a lower minimum relay version that sorts higher as text', { ...meta, minRelayVersion: '0.9.11' }],
@@ -46,7 +46,7 @@ describe('the schema check of an incompatible outbox', () => {
       'the outbox in schema "public" is too new: it needs relay 1.0.0 or later, but this is 0.10.2; deploy the newer release',
     ],
     [
-      'an outbox that was not migrated',
+      'an outbox with an outdated schema version',
       { ...meta, schemaVersion: 2 },
       `the outbox in schema "public" has schema version 2, but this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
     ],
@@ -65,11 +65,11 @@ describe('the schema check of an incompatible outbox', () => {
     meta: () => Promise.reject(new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState })),
   })
 
-  test.each(['42P01', '3F000'])('reports a missing table with one line of advice (%s)', async (sqlState) => {
+  test.each(['42P01', '3F000'])('reports that the schema has no outbox after SQLSTATE %s', async (sqlState) => {
     expect(await readSchemaCheck(createFailingStore(sqlState), expectation)).toEqual(checkSchema(null, expectation))
   })
 
-  test('reports an unreadable outbox with one line of advice', async () => {
+  test('reports that the database user may not read the outbox after a permission error', async () => {
     expect(getReason(await readSchemaCheck(createFailingStore('42501'), expectation))).toMatch(
       /^the database user is not allowed to read the outbox/,
     )

@@ -64,16 +64,16 @@ describe('a public MySQL routine', () => {
     requirePublicRoutines([`mysql ${names['send_row']}`], listPublicRoutines({ files }))
   }
 
-  test('fails the compatibility check if a routine that it calls changes', () => {
+  test('fails the backward compatibility check if a routine that it calls changes', () => {
     expect(() => check(send, helper.replace('1', '2'))).toThrow(`would be lost: mysql ${names['send_row']}.`)
   })
 
-  test('may change if its released version is kept', () => {
+  test('passes the backward compatibility check after a change if its released version is also kept', () => {
     expect(() => check(send, helper.replace('1', '2'), ...installed)).not.toThrow()
   })
 })
 
-test("a routine's parameters and result use utf8mb4 unless they specify a character set", () => {
+test("a MySQL routine's parameters and result use utf8mb4 unless they specify a character set", () => {
   const unicode = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
 
   expect(
@@ -94,7 +94,7 @@ test('an upgrade script includes a file that one release changed and the next re
   expect([2, 3].map((from) => isInstalledIn(releases, from, 'postgres', file))).toEqual([false, true])
 })
 
-test('a claimed event with a missing field is an error that names the field', () => {
+test('reading a claimed event with a null crashes field throws an error that names the field', () => {
   const values = claimFields.map(({ column }) => (column === 'crashes' ? null : '1'))
 
   expect(() => readClaimField.crashes(values)).toThrow('field "crashes" of a claimed event is not of type integer')

@@ -4,7 +4,7 @@ import { bigint, boolean, integer, integerOrNull, single, text, textOrNull } fro
 describe('a query result', () => {
   const row = { id: 'a', seq: 2n ** 60n, tries: 3, skips: false, destination: null }
 
-  test('returns each column with its expected type', () => {
+  test('can be read as text, bigint, integer, boolean and nullable columns', () => {
     expect(text(row, 'id')).toBe('a')
     expect(bigint(row, 'seq')).toBe(2n ** 60n)
     expect(bigint(row, 'tries')).toBe(3n)

@@ -21,7 +21,7 @@ describe('a SCRAM verifier', () => {
 })
 
 describe('a new password', () => {
-  it('is a unique 40-character string with at least two characters from each class', () => {
+  it('has 40 random characters with at least two each of uppercase, lowercase, digits and symbols', () => {
     const passwords = Array.from({ length: 100 }, generatePassword)
 
     for (const pattern of [/^[\w.]{40}$/, /[A-Z].*[A-Z]/, /[a-z].*[a-z]/, /\d.*\d/, /[_.].*[_.]/]) {
@@ -41,7 +41,7 @@ describe('a new password', () => {
   })
 })
 
-describe("a function's database user", () => {
+describe("a Lambda function's database user for password rotation", () => {
   it('alternates between names with and without the _2 suffix', () => {
     expect(alternateName('orders_relay')).toBe('orders_relay_2')
     expect(alternateName('orders_relay_2')).toBe('orders_relay')

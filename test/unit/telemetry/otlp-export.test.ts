@@ -17,81 +17,89 @@ import { startWebhookEndpoint } from '../../support/destinations/webhook-endpoin
 
 afterEach(() => vi.unstubAllEnvs())
 
-describe('the OpenTelemetry environment variables', () => {
+describe('reading the OpenTelemetry environment variables', () => {
   const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: 'https://collector/otlp/' }
   const url = 'https://collector/otlp/v1/traces'
 
   it.each<[string, Environment, string | undefined, ...string[]]>([
-    ['disable exporting if none is set', {}, undefined],
+    ['disables exporting if none is set', {}, undefined],
     [
-      'disable exporting if the endpoint is empty',
+      'disables exporting if the endpoint is empty',
       { OTEL_SERVICE_NAME: 'relay', OTEL_EXPORTER_OTLP_ENDPOINT: '', OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' },
       undefined,
     ],
-    ['append /v1/traces to the general endpoint', endpoint, url],
+    ['appends /v1/traces to OTEL_EXPORTER_OTLP_ENDPOINT', endpoint, url],
     [
-      'prefer the traces endpoint to the general endpoint',
+      'prefers OTEL_EXPORTER_OTLP_TRACES_ENDPOINT to the general endpoint',
       { ...endpoint, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'https://traces/own' },
       'https://traces/own',
     ],
-    ['default to localhost for the otlp exporter', { OTEL_TRACES_EXPORTER: 'otlp' }, 'http://localhost:4318/v1/traces'],
-    ['disable exporting if the SDK is disabled', { ...endpoint, OTEL_SDK_DISABLED: 'TRUE' }, undefined],
     [
-      'accept a parent-based sampler',
+      'defaults to localhost for the otlp exporter',
+      { OTEL_TRACES_EXPORTER: 'otlp' },
+      'http://localhost:4318/v1/traces',
+    ],
+    ['disables exporting if OTEL_SDK_DISABLED is true', { ...endpoint, OTEL_SDK_DISABLED: 'TRUE' }, undefined],
+    [
+      'accepts a parent-based sampler',
       { ...endpoint, OTEL_SDK_DISABLED: 'false', OTEL_TRACES_SAMPLER: 'parentbased_traceidratio' },
       url,
     ],
-    ['disable exporting if the exporter is "none"', { ...endpoint, OTEL_TRACES_EXPORTER: 'none' }, undefined],
-    ['disable exporting if the sampler is "always_off"', { ...endpoint, OTEL_TRACES_SAMPLER: 'always_off' }, undefined],
+    ['disables exporting if the exporter is "none"', { ...endpoint, OTEL_TRACES_EXPORTER: 'none' }, undefined],
     [
-      'prefer the traces protocol to the general protocol',
+      'disables exporting if the sampler is "always_off"',
+      { ...endpoint, OTEL_TRACES_SAMPLER: 'always_off' },
+      undefined,
+    ],
+    [
+      'prefers OTEL_EXPORTER_OTLP_TRACES_PROTOCOL to the general protocol',
       { ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc', OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: 'http/json' },
       url,
     ],
     [
-      'disable exporting with a warning for the zipkin exporter',
+      'disables exporting with a warning for the zipkin exporter',
       { ...endpoint, OTEL_TRACES_EXPORTER: 'zipkin' },
       undefined,
       'OTEL_TRACES_EXPORTER',
     ],
     [
-      'ignore an additional console exporter with a warning',
+      'ignores an additional console exporter with a warning',
       { ...endpoint, OTEL_TRACES_EXPORTER: 'console, otlp' },
       url,
       'OTEL_TRACES_EXPORTER',
     ],
     [
-      'disable exporting with a warning for gRPC',
+      'disables exporting with a warning for gRPC',
       { ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' },
       undefined,
       'OTEL_EXPORTER_OTLP_PROTOCOL',
     ],
     [
-      'disable exporting with a warning for an invalid endpoint',
+      'disables exporting with a warning for an invalid endpoint',
       { OTEL_EXPORTER_OTLP_ENDPOINT: 'secret@collector:4318' },
       undefined,
       'OTEL_EXPORTER_OTLP_ENDPOINT',
     ],
     [
-      'disable exporting with a warning if the client key is not a file',
+      'disables exporting with a warning if the client key is not a file',
       { ...endpoint, OTEL_EXPORTER_OTLP_CLIENT_KEY: '-----BEGIN secret' },
       undefined,
       'OTEL_EXPORTER_OTLP_CLIENT_KEY',
     ],
     [
-      'ignore malformed headers with a warning',
+      'ignores malformed headers with a warning',
       { ...endpoint, OTEL_EXPORTER_OTLP_HEADERS: 'Authorization: secret' },
       url,
       'OTEL_EXPORTER_OTLP_HEADERS',
     ],
     [
-      'ignore an unsupported sampler with a warning',
+      'ignores an unsupported sampler with a warning',
       { ...endpoint, OTEL_TRACES_SAMPLER: 'traceidratio' },
       url,
       'OTEL_TRACES_SAMPLER',
     ],
     [
-      'ignore the queue size with a warning',
+      'ignores OTEL_BSP_MAX_QUEUE_SIZE with a warning',
       { ...endpoint, OTEL_BSP_MAX_QUEUE_SIZE: '1' },
       url,
       'OTEL_BSP_MAX_QUEUE_SIZE',
@@ -144,7 +152,7 @@ async function setUpExport(environment: Environment = {}, tls?: ServerOptions) {
   }
 }
 
-it('exports spans with the headers, service name and resource attributes from the environment', async () => {
+it('the relay exports spans with the headers, service name and resource attributes from the environment', async () => {
   const { collector, tracing, deliver, spans, logs } = await setUpExport({
     OTEL_EXPORTER_OTLP_HEADERS: 'authorization=Basic%20a2V5==',
     OTEL_SERVICE_NAME: 'orders-relay',
@@ -160,7 +168,7 @@ it('exports spans with the headers, service name and resource attributes from th
   expect(logs.logs).toEqual([])
 })
 
-it('exports to a collector that uses a private CA and requires a client certificate', async () => {
+it('the relay exports spans to a collector that uses a private CA and requires a client certificate', async () => {
   const authority = await createCertificateAuthority()
   onTestFinished(() => authority.remove())
   const { cert, key, certFile, keyFile } = await authority.issue(['127.0.0.1'])
@@ -177,13 +185,13 @@ it('exports to a collector that uses a private CA and requires a client certific
   expect(spans()).toHaveLength(1)
 })
 
-it('logs setting-ignored if OTEL_RESOURCE_ATTRIBUTES is malformed', async () => {
+it('the relay logs setting-ignored if OTEL_RESOURCE_ATTRIBUTES is malformed', async () => {
   const { logs } = await setUpExport({ OTEL_RESOURCE_ATTRIBUTES: 'team=a,broken' })
 
   expect(logs.logged('setting-ignored')).toMatchObject([{ setting: 'OTEL_RESOURCE_ATTRIBUTES' }])
 })
 
-it("switches to the application's OpenTelemetry SDK on the first run after it is registered", async () => {
+it("the relay switches to the application's OpenTelemetry SDK once that SDK is registered", async () => {
   const { tracing, collector } = await setUpExport()
   const { spans } = registerSdk()
   const event = outboundEvent({ headers: JSON.stringify({ traceparent: TRACEPARENT }) })
@@ -195,7 +203,7 @@ it("switches to the application's OpenTelemetry SDK on the first run after it is
   expect(collector.requests).toHaveLength(0)
 })
 
-it('a flush also waits for a request that was already in flight', async () => {
+it('flushing spans waits for an export request that was already in flight', async () => {
   const { collector, tracing, deliver, spans } = await setUpExport()
 
   deliver(512)
@@ -205,7 +213,7 @@ it('a flush also waits for a request that was already in flight', async () => {
   expect(spans()).toHaveLength(512)
 })
 
-it('logs failed exports once per outage, without secrets', async () => {
+it('failed span exports are logged once per collector outage, without secrets', async () => {
   const { collector, clock, logs, tracing, deliver } = await setUpExport({ OTEL_EXPORTER_OTLP_HEADERS: 'key=token' })
   const exportWithStatus = async (status: number) => {
     collector.respond = (response) => response.writeHead(status, 'bad token').end('bad token')
@@ -226,7 +234,7 @@ it('logs failed exports once per outage, without secrets', async () => {
   expect(logs.logged('spans-lost')).toEqual([line, line])
 })
 
-it('waits for a hanging collector only once per minute and closes its connections on shutdown', async () => {
+it('flushing spans waits for a hanging collector at most once per minute', async () => {
   const { collector, clock, logs, tracing, deliver } = await setUpExport({ OTEL_EXPORTER_OTLP_TIMEOUT: '600000' })
   const responses: ServerResponse[] = []
   collector.respond = (response) => responses.push(response)
@@ -252,7 +260,7 @@ it('waits for a hanging collector only once per minute and closes its connection
   expect(logs.logged('spans-lost')).toHaveLength(1)
 })
 
-it('drops spans and logs the loss when the export queue is full', async () => {
+it('the relay drops new spans and logs spans-lost when the export queue is full', async () => {
   const { logs, tracing, deliver, spans } = await setUpExport()
 
   deliver(5000)

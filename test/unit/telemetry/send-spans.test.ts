@@ -29,7 +29,7 @@ async function setUpTracing(script?: Script, destination: object = queue) {
   return { ...rig, logs, settle }
 }
 
-it("an attempt's span is a child of the writer's span and lasts as long as its request", async () => {
+it("a delivery attempt's span is a child of the writer's span and lasts as long as its request", async () => {
   const { spans } = registerSdk()
   const { script, open } = gate()
   const { claim, clock, publisher, dispatcher, settle } = await setUpTracing(script)
@@ -70,7 +70,7 @@ it("an attempt's span is a child of the writer's span and lasts as long as its r
   expect(publisher.accepted[0]?.headers).toBe(headers)
 })
 
-it('only attempted events get error spans, which contain the error code but not the message', async () => {
+it('a rejected or oversized event gets an error span with the error code but not the message', async () => {
   const { spans } = registerSdk()
   const rejections = {
     1: { kind: 'refused', fault: 'busy', code: 'Throttled', reason: 'zoe' },

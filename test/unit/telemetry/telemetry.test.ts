@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { MetricSums } from '../../rigs/chaos/metrics.js'
 import { createPowertoolsTelemetry, type InvocationTelemetry } from '../../../src/telemetry/powertools-telemetry.js'
 
-describe('metrics', () => {
+describe('CloudWatch embedded metrics', () => {
   let telemetry: InvocationTelemetry
   let lines: string[]
   const recordDelivery = (latencyMs: number) =>
