@@ -102,7 +102,7 @@ describe('a duplicate idempotency key', () => {
   })
 })
 
-describe('concurrent writers of one idempotency key', () => {
+describe('concurrent writes with idempotency keys', () => {
   const race = async (finishFirst: (id: string | undefined) => unknown) => {
     let finish = (): void => undefined
     let inserted = (): void => undefined

@@ -33,7 +33,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'OR is_key_locked',
     replace: 'OR true',
     mysql: { file: mysqlFunction('choose_again'), find: 'AND keys_moved.seq IS NULL', replace: '' },
-    killers: [{ file: 'test/db/races/operators.test.ts', test: 'while this reroute is waiting' }],
+    killers: [{ file: 'test/db/races/operators.test.ts', test: 'while the unfiltered reroute is waiting' }],
   },
   {
     name: 'mysql-reroute-takes-a-delivery-for-a-move',
@@ -132,7 +132,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: `${DIAGNOSTICS}/destination.ts`,
     find: '>= alarmSeconds',
     replace: '>= Infinity * alarmSeconds',
-    killers: [{ file: DIAGNOSE, test: 'requires action for an event' }],
+    killers: [{ file: DIAGNOSE, test: 'changes from' }],
   },
   {
     name: 'retry-what-can-never-be-sent',
@@ -140,7 +140,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: `${DIAGNOSTICS}/rejections.ts`,
     find: 'const unsendable = isUnsendable(finding.error)',
     replace: 'const unsendable = false && isUnsendable(finding.error)',
-    killers: [{ file: DIAGNOSE, test: 'a discard is suggested first' }],
+    killers: [{ file: DIAGNOSE, test: 'outbox status suggests outbox discard' }],
   },
   {
     name: 'more-relays-for-a-rate-limit',

@@ -56,7 +56,7 @@ export const mutantsOfBuses: readonly Mutant[] = [
     file: CHECK,
     find: 'nowMs + MAX_DELAY_MS - READ_TIMEOUT_MS',
     replace: 'Infinity',
-    killers: [{ file: CHECK_TEST, test: 'a failed bus check is not retried' }],
+    killers: [{ file: CHECK_TEST, test: 'a failed DescribeEventBus call is not retried' }],
   },
   {
     name: 'check-a-bus-only-once',
@@ -64,7 +64,7 @@ export const mutantsOfBuses: readonly Mutant[] = [
     file: 'src/destinations/eventbridge/connect.ts',
     find: 'losesEventsIfMissing: true',
     replace: 'losesEventsIfMissing: false',
-    killers: [{ file: CHECK_TEST, test: 'a bus whose DescribeEventBus call fails' }],
+    killers: [{ file: CHECK_TEST, test: 'after a failed DescribeEventBus call' }],
   },
   {
     name: 'start-the-late-checks-together',

@@ -53,7 +53,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/attempt.ts',
     find: "if (this.#cutOffResult !== 'refusing') {\n        await handler\n      }",
     replace: '',
-    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: "the inbox holds a timed-out handler's connection" }],
+    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: 'the inbox releases a connection only' }],
   },
   {
     name: 'wait-for-a-silent-connection',
@@ -61,7 +61,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/attempt.ts',
     find: 'findSource() === undefined',
     replace: 'true',
-    killers: [{ file: OUTAGE_TESTS, test: 'handles later events with' }],
+    killers: [{ file: OUTAGE_TESTS, test: 'times out once' }],
   },
   {
     name: 'time-out-during-an-outage',
@@ -85,7 +85,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/sqs-handler.ts',
     find: 'Object.hasOwn(toFields(context), LOGS_WHOLE_ERRORS)',
     replace: 'true',
-    killers: [{ file: 'test/unit/client/sqs-handler.test.ts', test: 'and omits its message' }],
+    killers: [{ file: 'test/unit/client/sqs-handler.test.ts', test: "includes the error's name" }],
   },
   {
     name: 'leave-the-gate-of-kysely-open',

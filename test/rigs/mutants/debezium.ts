@@ -12,12 +12,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file,
     find: 'AND earlier.seq IS NULL',
     replace: '',
-    killers: onPostgres('skips events until earlier queued events'),
+    killers: onPostgres('leaves events queued for the relay until earlier events'),
     mysql: {
       file: mysqlFunction('hand_over_event'),
       find: 'IF v_is_ready AND v_is_key_idle THEN',
       replace: 'IF v_is_ready THEN',
-      killers: onMysql('skips events until earlier queued events'),
+      killers: onMysql('leaves events queued for the relay until earlier events'),
     },
   },
   {
@@ -34,12 +34,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file,
     find: 'AND queued.due_at <= clock_timestamp()',
     replace: '',
-    killers: onPostgres('skips a scheduled event'),
+    killers: onPostgres('leaves a scheduled event queued but'),
     mysql: {
       file: mysqlFunction('hand_over_event'),
       find: 'AND queued.due_at = UTC_TIMESTAMP(3)',
       replace: '',
-      killers: onMysql('skips a scheduled event'),
+      killers: onMysql('leaves a scheduled event queued but'),
     },
   },
   {

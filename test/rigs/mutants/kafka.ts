@@ -10,7 +10,7 @@ export const mutantsOfKafka: readonly Mutant[] = [
     file: 'src/destinations/kafka/broker-queue.ts',
     find: 'if (this.throttleMs > 0) {\n      return false\n    }',
     replace: '',
-    killers: [{ file: CLUSTER, test: 'waits for a short throttle time' }],
+    killers: [{ file: CLUSTER, test: 'waits out a 2 s broker throttle' }],
   },
   {
     name: 'pipeline-large-requests',

@@ -74,7 +74,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('key_floor_epoch'),
     find: "CONCAT(v_epoch, '/',",
     replace: "CONCAT('/',",
-    killers: [{ file: FLOORS, test: 'a stale position is ignored so' }],
+    killers: [{ file: FLOORS, test: 'an outdated cached position is ignored so' }],
   },
   {
     name: 'mysql-key-floor-above-unrouted',
@@ -98,6 +98,6 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     file: mysqlFunction('lease_events'),
     find: 'CALL raise_key_floors(p_destination, v_epoch, v_taken);',
     replace: 'DO 0;',
-    killers: [{ file: FLOORS, test: 'a delivery reads less than 2.5' }],
+    killers: [{ file: FLOORS, test: 'delivery reads under 2.5 times the usual InnoDB pages' }],
   },
 ]

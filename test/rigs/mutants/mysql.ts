@@ -24,9 +24,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: 'src/client/drivers/mysql2-status.ts',
     find: 'errors.checked === sent &&',
     replace: '',
-    killers: [
-      { file: 'test/db/mysql/transaction-status.test.ts', test: 'a write after an ignored deadlock is rejected' },
-    ],
+    killers: [{ file: 'test/db/mysql/transaction-status.test.ts', test: 'outbox.write throws if a deadlock has' }],
   },
   {
     name: 'mysql-store-a-repeat',
@@ -69,7 +67,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     killers: [
       {
         file: 'test/db/mysql/service-database.test.ts',
-        test: "rejects another database's migration and relay",
+        test: 'rejects a migration or relay',
       },
     ],
   },

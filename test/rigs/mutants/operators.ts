@@ -18,7 +18,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHOOSE,
     find: 'AND (p_action IS NULL OR l.until IS NULL)',
     replace: '',
-    killers: [{ file: EVENT_ACTIONS, test: 'discard skips events in flight' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'the discard action skips events' }],
     mysql: {
       file: mysqlFunction('choose_again'),
       find: 'in_flight.seq = queued.seq',
@@ -210,7 +210,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/actions/sweep.ts',
     find: "sweep.action === 'reroute' &&",
     replace: 'false &&',
-    killers: [{ file: 'test/db/queue/limit-all.test.ts', test: 'preserves order if an event is briefly' }],
+    killers: [{ file: 'test/db/queue/limit-all.test.ts', test: 'reroute preserves order if a relay' }],
   },
   {
     name: 'replay-counts-receipts',

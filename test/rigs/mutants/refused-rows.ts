@@ -11,7 +11,7 @@ export const mutantsOfRefusedRows: readonly Mutant[] = [
     file: 'src/runtime/monitor.ts',
     find: 'await checkRefusedRows(store, telemetry, deadline)',
     replace: '',
-    killers: buildKillers('metrics and status report refused rows'),
+    killers: buildKillers('metrics and outbox status report entries'),
   },
   {
     name: 'delete-a-row-that-is-still-refused',

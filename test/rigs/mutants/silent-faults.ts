@@ -62,7 +62,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/store/debezium/configure-debezium.ts',
     find: 'problems.length > 0 &&',
     replace: 'false &&',
-    killers: buildKillers('db/postgres/wal-level.slow.test.ts', 'before anything is created'),
+    killers: buildKillers('db/postgres/wal-level.slow.test.ts', 'a migration rejects the first Debezium destination'),
   },
   {
     name: 'monitor-looks-alive-after-a-failure',
@@ -86,9 +86,6 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'lambdas/migrate/cloudformation.ts',
     find: 'settings !== undefined &&',
     replace: 'false &&',
-    killers: buildKillers(
-      'unit/lambdas/migrate-cloudformation.test.ts',
-      'a Delete with different routes runs the migration',
-    ),
+    killers: buildKillers('unit/lambdas/migrate-cloudformation.test.ts', 'a Delete request whose routes differ'),
   },
 ]

@@ -3,7 +3,7 @@ import type { Killer, Mutant } from './mutant.js'
 const PROOFS = 'src/db/data-api/proofs.ts'
 const TRANSACTION = 'src/db/data-api/transaction.ts'
 const PLANS: readonly Killer[] = [
-  { file: 'test/db/library.test.ts', test: 'generated transactions satisfy every rule', engine: 'mysql' },
+  { file: 'test/db/library.test.ts', test: "random transactions satisfy the writer's", engine: 'mysql' },
 ]
 const example = (test: string): readonly Killer[] => [
   { file: 'test/db/library-examples.test.ts', test, engine: 'mysql' },

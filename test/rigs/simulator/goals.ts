@@ -15,7 +15,7 @@ export interface Goal {
 const goal = (title: string, parts: Omit<Goal, 'title'>): Goal => ({ title, ...parts })
 
 export const goals: readonly Goal[] = [
-  goal('200 events behind 500 that fail quickly arrive within 5 s', {
+  goal('200 healthy events behind 500 events that fail quickly arrive within 5 s', {
     quick: '503/burst500/rate=0/seconds=6',
     more: ['500', '503', 'refused'].flatMap((fault) => [
       `${fault}/burst500/rate=0/seconds=20`,
@@ -24,14 +24,14 @@ export const goals: readonly Goal[] = [
     limits: { longestWait: 5 },
     restsOnSql: true,
   }),
-  goal('200 events behind 500 that hang arrive within 60 s', {
+  goal('200 healthy events behind 500 events that hang arrive within 60 s', {
     quick: 'hang/burst500/rate=0/seconds=25',
     more: ['hang/burst500/rate=0', 'hang/burst500/keys=50/rate=0'],
     limits: { longestWait: 60, left: 0 },
     restsOnSql: true,
   }),
   // Attempting each event once takes seven 5-second rounds of eight requests.
-  goal('a new event behind 50 that hang waits for at most one attempt at each of them', {
+  goal('a new event behind 50 events that hang waits for at most one attempt at each of them', {
     quick: 'hang/ahead50/rate=0.2/seconds=70',
     more: ['hang/ahead50/rate=0.1/seconds=600', 'hang/ahead50'],
     limits: { longestWait: 35 },
