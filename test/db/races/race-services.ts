@@ -4,6 +4,11 @@ import { nextEventId } from '../../../src/client/writer/event-id.js'
 import type { EventType } from './race-ledger.js'
 import type { Race } from './race.js'
 
+/**
+ * Services wait while they're this many events ahead of the relays. Otherwise, on a busy machine, they slow every claim
+ * until it misses its short send deadline, and the backlog grows too large to drain before the test times out.
+ */
+const MAX_LEAD_EVENTS = 1000
 const KEYS = 1000
 const TYPES: readonly EventType[] = ['One', 'Two', 'All', 'One', 'Two', 'All', 'Late']
 
@@ -20,7 +25,13 @@ const mixedWorkload: Workload = (random) => ({
 
 /** Simulates a service that runs transactions until the load stops. */
 export async function write(race: Race, workload = mixedWorkload): Promise<void> {
+  const { committed, messages } = race.ledger
   while (race.isUnderLoad) {
+    if (committed.size - messages.size > MAX_LEAD_EVENTS) {
+      await pause(20)
+      continue
+    }
+
     const client = await race.rig.connect().catch(() => undefined)
     let error: unknown
     if (client !== undefined) {
