@@ -31,8 +31,8 @@ interface Queue {
 }
 
 /**
- * Starts a relay with the default settings. Each payload is its event's ID, and the first read of `lost-0` gets no
- * response.
+ * Starts a relay with the default settings. Each payload is its event's ID. The first read of `lost-0` gets no
+ * response, and `erased-0` has no payload.
  */
 function start(host: 'Lambda' | 'process', queues: readonly Queue[]) {
   const [clock, stop] = [new SteadyClock(), new AbortController()]
@@ -80,7 +80,7 @@ function start(host: 'Lambda' | 'process', queues: readonly Queue[]) {
       if (isLost) {
         throw new SqlError('not-executed', 'timed out', { errorName: 'TimeoutError' })
       }
-      return id
+      return id === 'erased-0' ? null : id
     },
   }
 
@@ -218,6 +218,18 @@ describe('the concurrency limit for large events', () => {
     const [acceptedByQuickQueue] = await acceptedAt(1000)
 
     expect(acceptedByQuickQueue).toBe(80)
+  })
+
+  it("doesn't treat a queue as quick because it skipped an erased event", async () => {
+    const size = { payloadBytes: 100_000 }
+    const events = [...buildLargeEvents('erased', 1, size), ...buildLargeEvents('a', 1, size)]
+    const queues = times(30, () => ({ events, requestMs: 1000 }))
+    const { acceptedAt, peak } = start('Lambda', queues)
+
+    const acceptedCounts = await acceptedAt(5000)
+
+    expect(acceptedCounts).toEqual(times(30, () => 1))
+    expect(peak.sends).toBe(10)
   })
 
   it('keeps sending to a slower queue while quick queues have more than ten requests in flight', async () => {
