@@ -25,7 +25,8 @@ const destinations = {
   billing: { type: 'sqs', create: { maxReceiveCount: 2, visibilityTimeoutSeconds: 0 } },
 } as const
 const config = { destinations, routes: [{ eventType: '*', to: 'bus' }], relay: longTimeouts }
-const { stack, clients } = await startTestStack({ relays: 0, config })
+// One test counts the stack's calls, so the monitor must not run.
+const { stack, clients } = await startTestStack({ relays: 0, config, periods: { monitor: 3600 } })
 const sqs = new SQS(sdkOptions(stack.description.endpoint))
 beforeEach(() => {
   for (const [name, value] of Object.entries(stack.environment)) {

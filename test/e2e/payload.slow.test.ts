@@ -49,7 +49,7 @@ describe('payload size limits', () => {
   let outbox: PayloadStack
   beforeAll(async () => {
     outbox = await startPayloadStack()
-  }, 60_000)
+  })
   beforeEach(() => outbox.clear())
   afterAll(() => outbox.stop())
 
