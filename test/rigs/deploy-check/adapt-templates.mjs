@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 
 /**
- * Rewrites templates to work around two differences in MiniStack. It resolves a secret's `Ref` to the name, so the ARN
- * must come from the `Id` attribute. It also doesn't support rotation schedules.
+ * Rewrites templates to work around differences in MiniStack. It resolves a secret's `Ref` to the name, so the ARN
+ * must come from the `Id` attribute. It also doesn't support rotation schedules or metric math alarms.
  *
  * @param {readonly string[]} files
  * @param {(resource: { readonly Type: string, readonly Properties: Record<string, unknown> }) => void} [change]
@@ -13,8 +13,9 @@ export function adaptTemplates(files, change = () => undefined) {
     const template = JSON.parse(readFileSync(file, 'utf8'))
     const isSecret = (id) => template.Resources[id]?.Type === 'AWS::SecretsManager::Secret'
     const isRotation = (value) => value?.Type === 'AWS::SecretsManager::RotationSchedule'
+    const isMathAlarm = (value) => value?.Type === 'AWS::CloudWatch::Alarm' && value.Properties.Metrics !== undefined
     const replacer = (_key, value) => {
-      if (isRotation(value)) {
+      if (isRotation(value) || isMathAlarm(value)) {
         return undefined
       }
       return isSecret(value?.Ref) ? { 'Fn::GetAtt': [value.Ref, 'Id'] } : value
