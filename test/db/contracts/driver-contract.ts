@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import {
   OutboxError,
@@ -133,7 +134,8 @@ export function describeDriver<Tx>(
     })
 
     test('only one of five concurrent copies of a request commits if onDuplicate is throw', async () => {
-      const events = [orderCreated(1), orderCreated(2, { idempotencyKey: 'payment-7' })]
+      // Use a new key. On MySQL, concurrent writers can deadlock on the key of an event that `clear` deleted.
+      const events = [orderCreated(1), orderCreated(2, { idempotencyKey: randomUUID() })]
       const request = (orderId: number) =>
         driver.transaction(async (tx) => {
           await driver.run(tx, insertOrderSql(orderId))
