@@ -5,8 +5,8 @@ import type { EventType } from './race-ledger.js'
 import type { Race } from './race.js'
 
 /**
- * Services wait while they're this many events ahead of the relays. Otherwise, on a busy machine, they slow every claim
- * until it misses its short send deadline, and the backlog grows too large to drain before the test times out.
+ * Services wait while committed events outnumber delivered messages by more than this. Otherwise, on a busy machine,
+ * claims miss their short send deadline, and the backlog grows too large to drain before the test times out.
  */
 const MAX_LEAD_EVENTS = 1000
 const KEYS = 1000
