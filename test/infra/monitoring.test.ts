@@ -162,7 +162,7 @@ describe('CloudWatch alarms', () => {
 
   it('each relay alarm has a test that fires and clears it', () => {
     const tests = readdirSync('test/infra')
-      .filter((file) => /^alarms-of-\w+\.slow\.test\.ts$/.test(file))
+      .filter((file) => /^alarms-of-\w+\.test\.ts$/.test(file))
       .map((file) => readFileSync(`test/infra/${file}`, 'utf8'))
       .join('\n')
     const testedAlarms = [...tests.matchAll(/expectStates\('(\w+)', \['OK', 'ALARM', 'OK'\]\)/g)].map(

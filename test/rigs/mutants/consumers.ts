@@ -2,8 +2,8 @@ import type { Mutant } from './mutant.js'
 
 const HANDLER = 'src/client/inbox/sqs-handler.ts'
 const HANDLER_TESTS = 'test/e2e/sqs-handler.test.ts'
-const OUTAGE_TESTS = 'test/db/inbox-outage.slow.test.ts'
-const TIMEOUT_TESTS = 'test/db/inbox-timeout.slow.test.ts'
+const OUTAGE_TESTS = 'test/db/inbox-outage.test.ts'
+const TIMEOUT_TESTS = 'test/db/inbox-timeout.test.ts'
 
 /** Mutants for message handling in consumers. */
 export const mutantsOfConsumers: readonly Mutant[] = [
@@ -29,7 +29,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: HANDLER,
     find: '!failedGroups.has(group)',
     replace: 'true',
-    killers: [{ file: 'test/e2e/chaos/consumers.slow.test.ts', test: 'each consumer applies every event once' }],
+    killers: [{ file: 'test/e2e/chaos/consumers.test.ts', test: 'each consumer applies every event once' }],
   },
   {
     name: 'guess-an-unreadable-result',

@@ -1,8 +1,6 @@
 import type { Killer, Mutant } from './mutant.js'
 
-const buildKillers = (test: string): readonly Killer[] => [
-  { file: 'test/upgrade/postgres-convergence.slow.test.ts', test },
-]
+const buildKillers = (test: string): readonly Killer[] => [{ file: 'test/upgrade/postgres-convergence.test.ts', test }]
 
 /** Mutants for upgrades, rollbacks and restores. */
 export const mutantsOfTheMigrator: readonly Mutant[] = [

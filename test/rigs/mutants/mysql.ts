@@ -16,7 +16,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('enqueue'),
     find: 'DROP TRIGGER IF EXISTS outbox.hand_over',
     replace: 'DROP TRIGGER IF EXISTS outbox.none',
-    killers: [{ file: 'test/db/mysql/trigger-upgrade.slow.test.ts', test: 'handed to Debezium or queued' }],
+    killers: [{ file: 'test/db/mysql/trigger-upgrade.test.ts', test: 'handed to Debezium or queued' }],
   },
   {
     name: 'mysql-trust-the-status-after-an-error',
@@ -48,7 +48,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: 'src/store/mysql/installation-gate.ts',
     find: 'DEFAULT (${FAILING_DEFAULT})',
     replace: '',
-    killers: [{ file: 'test/upgrade/mysql-convergence.slow.test.ts', test: 'an event inserted between any two' }],
+    killers: [{ file: 'test/upgrade/mysql-convergence.test.ts', test: 'an event inserted between any two' }],
   },
   {
     name: 'mysql-write-to-a-replica',
@@ -56,7 +56,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('require_writer'),
     find: 'IF @@read_only THEN',
     replace: 'IF FALSE THEN',
-    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'read_only stops the relay, cleanup, discard' }],
+    killers: [{ file: 'test/db/mysql/binary-log.test.ts', test: 'read_only stops the relay, cleanup, discard' }],
   },
   {
     name: 'mysql-serve-any-database',
@@ -77,6 +77,6 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: 'src/store/mysql/queue-counter.ts',
     find: '/*+ INDEX(receipts receipts_at) */',
     replace: '',
-    killers: [{ file: 'test/db/growth.slow.test.ts', test: 'checking the schema of an outbox' }],
+    killers: [{ file: 'test/db/growth.test.ts', test: 'checking the schema of an outbox' }],
   },
 ]

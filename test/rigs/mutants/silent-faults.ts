@@ -54,7 +54,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/store/mysql/binary-log.ts',
     find: "!ignored.split(',').includes(schema)",
     replace: 'true',
-    killers: buildKillers('db/mysql/binary-log.slow.test.ts', 'Debezium'),
+    killers: buildKillers('db/mysql/binary-log.test.ts', 'Debezium'),
   },
   {
     name: 'accept-debezium-without-its-log',
@@ -62,7 +62,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/store/debezium/configure-debezium.ts',
     find: 'problems.length > 0 &&',
     replace: 'false &&',
-    killers: buildKillers('db/postgres/wal-level.slow.test.ts', 'a migration rejects the first Debezium destination'),
+    killers: buildKillers('db/postgres/wal-level.test.ts', 'a migration rejects the first Debezium destination'),
   },
   {
     name: 'monitor-looks-alive-after-a-failure',
@@ -78,7 +78,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/core/relay/monitor-checks.ts',
     find: 'unrouted.push(backlog)',
     replace: '',
-    killers: buildKillers('infra/alarms-of-delivery.slow.test.ts', 'as after a rollback'),
+    killers: buildKillers('infra/alarms-of-delivery.test.ts', 'as after a rollback'),
   },
   {
     name: 'keep-the-routes-after-a-rollback',

@@ -7,7 +7,7 @@ type Exemption = { readonly commands: readonly string[] } & ({ readonly test: st
 export const exemptions: Readonly<Record<string, Exemption>> = {
   // These need CloudFormation or Kafka.
   'guide/change-destinations.md#Replace a bus or topic': {
-    test: 'test/db/stack-changes.slow.test.ts',
+    test: 'test/db/stack-changes.test.ts',
     commands: ['outbox resume --destination bus --reason "subscribed"'],
   },
   "guide/kafka.md#Replace Debezium's outbox router": {
@@ -32,7 +32,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     commands: ['outbox adopt --table outbox --undo'],
   },
   'reference/adoption.md#A table that other workers share': {
-    test: 'test/db/adoption/where.slow.test.ts',
+    test: 'test/db/adoption/where.test.ts',
     commands: [
       'outbox adopt --table event_publication --map payload=serialized_event  --where "listener_id = \'broker\'" --pending "completion_date IS NULL" --mark "completion_date = now()"',
     ],

@@ -160,7 +160,7 @@ export const destinationRows: readonly Row[] = [
         prose: [
           [/Deploy every service without/, () => (shop.isWriting = false)],
           [/wait until `outbox status`/, waitForBacklog],
-          // test/infra/removal.slow.test.ts checks these changes to the stack.
+          // test/infra/removal.test.ts checks these changes to the stack.
           [/Move your alarms/, nothing],
           [/Delete the `OutboxRelay` construct/, nothing],
           [/Run `cdk diff`/, () => (shop.isRelayRunning = false)],

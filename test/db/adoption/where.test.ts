@@ -1,4 +1,4 @@
-// Tests the edge cases of --where. generated.slow.test.ts covers row selection.
+// Tests the edge cases of --where. generated.test.ts covers row selection.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { planAdoption } from '../../../src/operations/adopt/plan.js'
 import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'

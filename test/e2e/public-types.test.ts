@@ -7,7 +7,7 @@ const files = [
   'test/types/services.ts',
   'test/unit/client/define-event.test.ts',
   'test/e2e/sqs-handler.test.ts',
-  'test/infra/direct-connection.slow.test.ts',
+  'test/infra/direct-connection.test.ts',
 ]
 
 test('the type assertions for the public API compile', { timeout: 600_000 }, () => {
