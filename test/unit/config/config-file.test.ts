@@ -119,6 +119,50 @@ describe('loading a configuration file', () => {
   })
 })
 
+describe('a route after a broader pattern', () => {
+  const findIds = (...routes: object[]) => findLikelyMistakes({ routes }).map(({ id }) => id)
+
+  it('causes a warning with its location, the earlier route and the destinations that miss its events', () => {
+    const routes = [
+      { eventType: 'Order*', to: 'bus' },
+      { eventType: 'OrderPaid', to: ['bus', 'billing'] },
+    ]
+
+    expect(read(JSON.stringify({ routes }, null, 2)).warnings).toEqual([
+      ':8:7: warning: routes[1].eventType is "OrderPaid", which never applies because routes[0] ("Order*") matches first, ' +
+        `so it sends nothing to "billing". Move it before that route, and include that route's destinations if they still need these events`,
+    ])
+  })
+
+  it.each([
+    ['Order*', 'Order', ['unreachableRoute']],
+    ['Order*', 'OrderItem*', ['unreachableRoute']],
+    ['*.v?', 'order.*.v2', ['unreachableRoute']],
+    ['Order*', 'Order*', ['repeatedPattern']],
+    ['OrderPaid', 'Order*', []],
+    ['Order*', '*Paid', []],
+    ['Order?', 'Order*', []],
+    // Validation rejects this pair.
+    ['*', 'OrderPaid', []],
+    // A regular expression would never finish.
+    [`${'*a'.repeat(30)}b`, 'a'.repeat(100), []],
+  ])('%s before %s causes the warnings %j', (first, later, ids) => {
+    expect(findIds({ eventType: first, to: 'bus' }, { eventType: later, to: 'billing' })).toEqual(ids)
+  })
+
+  it.each([
+    [undefined, undefined, []],
+    [undefined, 'block', []],
+    ['skip', undefined, []],
+    [undefined, 'skip', ['unreachableRoute']],
+    ['skip', 'block', ['unreachableRoute']],
+  ])('without a new destination, onFailure %s before %s causes the warnings %j', (first, later, ids) => {
+    const broaderRoute = { eventType: 'Order*', to: ['bus', 'billing'], onFailure: first }
+
+    expect(findIds(broaderRoute, { eventType: 'OrderPaid', to: 'bus', onFailure: later })).toEqual(ids)
+  })
+})
+
 describe('the source setting', () => {
   it.each(['Order Service', 'größe', '100%', 'a[1]', 'a#b#c'])(
     '%s causes a warning, since the CloudEvents SDK rejects it',

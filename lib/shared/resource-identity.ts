@@ -1,0 +1,26 @@
+import { getFinalProperty } from './final-state.js'
+import { findTokenResource } from './token-resource.js'
+
+const RESOURCE_TYPES: Readonly<Record<string, { readonly service: string; readonly nameProperty: string }>> = {
+  'AWS::Events::EventBus': { service: 'events', nameProperty: 'Name' },
+  'AWS::SNS::Topic': { service: 'sns', nameProperty: 'TopicName' },
+}
+
+/**
+ * Returns a key for comparing resources. A bus or topic has the same key whether a stack uses its construct or imports
+ * it by name or ARN. Call this in `afterAspects` because an aspect may rename the resource.
+ */
+export function identifyResource(arn: string): string {
+  // Ignore the partition because the CDK uses a token for it in some ARNs.
+  const [, scope, name = arn] = /^arn:[^:]*:((?:[^:]*:){3})(?:event-bus\/)?(.*)$/.exec(arn) ?? []
+  const resource = findTokenResource(name)
+  const type = resource && RESOURCE_TYPES[resource.cfnResourceType]
+  if (resource === undefined || type === undefined) {
+    return `${scope ?? ''}${name}`
+  }
+
+  const { stack, node } = resource
+  const physicalName: unknown = stack.resolve(getFinalProperty(resource, type.nameProperty))
+  const prefix = scope ?? `${type.service}:${stack.region}:${stack.account}:`
+  return prefix + (typeof physicalName === 'string' ? physicalName : node.path)
+}
