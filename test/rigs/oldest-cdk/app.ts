@@ -1,4 +1,5 @@
 // An app with every profile and connection. run.ts synthesizes it using the oldest and the current CDK.
+import assert from 'node:assert'
 import { App, Aspects, CfnResource, Duration, Fn, Stack } from 'aws-cdk-lib'
 import { SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
 import { EventBus } from 'aws-cdk-lib/aws-events'
@@ -140,6 +141,50 @@ for (const keyLocation of ['same', 'earlier']) {
   for (const sender of [outbox.relayFunction, outbox.cleanupFunction, outbox.migrateFunction!]) {
     key.grantEncryptDecrypt(sender)
   }
+}
+
+// The limits of retryDelay and retryFor for a 30-second handler.
+{
+  const addConsumer = (stack: Stack, delaySeconds: number, retrySeconds: number): ConsumerQueue =>
+    new ConsumerQueue(stack, 'FromBus', {
+      from: new EventBus(stack, 'Bus'),
+      events: ['OrderPlaced'],
+      handler: createHandler(stack, 'Stock'),
+      alarmTopic: new Topic(stack, 'Alarms'),
+      retryDelay: Duration.seconds(delaySeconds),
+      retryFor: Duration.seconds(retrySeconds),
+    })
+
+  addConsumer(new Stack(app, 'shortest-retries', { env }), 40, 270)
+  addConsumer(new Stack(app, 'most-attempts', { env }), 40, 999 * 40)
+  addConsumer(new Stack(app, 'longest-delay', { env }), 5400, 86_400)
+
+  const createScratchStack = (): Stack => new Stack(new App({ autoSynth: false }))
+  for (const delaySeconds of [39, 40.5, 5401]) {
+    assert.throws(() => addConsumer(createScratchStack(), delaySeconds, 3600), /from 40 to 5400/)
+  }
+  assert.throws(() => addConsumer(createScratchStack(), 40, 269), /at least 270/)
+  assert.throws(() => addConsumer(createScratchStack(), 40, 999 * 40 + 1), /SQS allows 1000 attempts/)
+}
+
+// A route cuts off a consumer, another never applies, and the handler outlasts the visibility timeout.
+{
+  const stack = new Stack(app, 'mistakes', { env })
+  const { alarmTopic } = new OutboxRelay(stack, 'Outbox', {
+    cluster: createCluster(stack),
+    destinations: { bus: new EventBus(stack, 'Bus', { eventBusName: 'mistakes' }), queue: new Queue(stack, 'Queue') },
+    routes: [
+      { eventType: 'Order*', to: 'queue' },
+      { eventType: 'OrderPaid', to: 'bus' },
+      { eventType: '*', to: 'bus' },
+    ],
+  })
+
+  const handler = createHandler(stack, 'Stock')
+  const from = EventBus.fromEventBusName(stack, 'ImportedBus', 'mistakes')
+  new ConsumerQueue(stack, 'FromBus', { from, events: ['OrderPlaced'], handler, alarmTopic })
+  const resource = handler.node.defaultChild as CfnResource
+  resource.addPropertyOverride('Timeout', 300)
 }
 
 new OutboxRelayStack(app, 'from-a-file', {

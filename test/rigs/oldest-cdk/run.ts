@@ -134,6 +134,17 @@ const steps: readonly Step[] = [
     },
   },
   {
+    name: 'mistakes in routes and timeouts cause warnings',
+    check() {
+      const ids = ['routedElsewhere:OrderPlaced', 'unreachableRoute', 'visibilityTimeoutTooShort']
+      const messages = oldest.get('mistakes')?.messages.join('\n') ?? ''
+      for (const id of ids) {
+        assert.ok(messages.includes(`[ack: aurora-outbox-relay:${id}]`), `${id} is missing from: ${messages}`)
+      }
+      return Promise.resolve(ids.join(', '))
+    },
+  },
+  {
     name: 'cluster.create reports that it requires a newer CDK version',
     async check() {
       const program = `
