@@ -20,7 +20,8 @@ export function identifyResource(arn: string): string {
   }
 
   const { stack, node } = resource
-  const physicalName: unknown = stack.resolve(getFinalProperty(resource, type.nameProperty))
+  // Leave tokens unresolved. Resolving one in a later stage could cache its value before aspects run.
+  const physicalName = getFinalProperty(resource, type.nameProperty)
   const prefix = scope ?? `${type.service}:${stack.region}:${stack.account}:`
   return prefix + (typeof physicalName === 'string' ? physicalName : node.path)
 }
