@@ -2,6 +2,7 @@
 import { parsePartialConfig, type PartialConfig } from '../config/file/parse.js'
 import { useConfigFile } from '../config/file/read.js'
 import type { Backlog } from '../core/model/backlog.js'
+import { emitWarning } from '../core/model/node-process.js'
 import { readLocalConfig } from '../local/config/local-config.js'
 import type { HandlerName, LocalState } from '../local/control/control.js'
 import type { InvocationResult } from '../local/lambda/execution-environment.js'
@@ -40,7 +41,7 @@ export function upgradeOptions({
   const { value, warnings, environment } = typeof config === 'string' ? readFile(config) : upgradeLocalConfig(config)
   for (const warning of warnings) {
     if (options.log === undefined) {
-      process.emitWarning(warning, 'DeprecationWarning')
+      emitWarning(warning, 'DeprecationWarning')
     } else {
       options.log(`configuration: ${warning}`)
     }

@@ -1,5 +1,6 @@
 // The deprecated entry point aurora-outbox-relay/writer.
 import { InvalidEventError } from '../core/model/errors.js'
+import { emitWarning } from '../core/model/node-process.js'
 import { beforeCommit } from '../core/model/unfinished-calls.js'
 import type { UnitOfWorkOptions as TransactionOptions } from '../db/data-api/unit-of-work.js'
 import type { NewEventRow } from '../store/shared/writing-port.js'
@@ -120,7 +121,7 @@ function warnOncePerType(): OnWarning {
   const warnedTypes = new Set<string>()
   return ({ code, message, eventType }) => {
     if (!warnedTypes.has(eventType)) {
-      process.emitWarning(message, { type: 'OutboxWarning', code })
+      emitWarning(message, { type: 'OutboxWarning', code })
     }
     warnedTypes.add(eventType)
   }

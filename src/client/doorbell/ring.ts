@@ -2,6 +2,7 @@ import type * as Lambda from '@aws-sdk/client-lambda'
 import { coalesceCalls } from '../../core/model/concurrency.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { doorbellState, ringEvent } from '../../core/model/invocation.js'
+import { emitWarning } from '../../core/model/node-process.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
 
 /** The timeout for invoking the relay. Lambda normally accepts an asynchronous invocation much faster. */
@@ -164,7 +165,7 @@ function createShortTimeoutRing(functionName: string | undefined, sdkPromise: Pr
 }
 
 function warnAboutFailure(reason: string): void {
-  process.emitWarning(
+  emitWarning(
     `Could not invoke the relay: ${reason}. Events wait for the next scheduled run of the relay`,
     'DoorbellWarning',
   )

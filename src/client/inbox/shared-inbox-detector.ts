@@ -1,3 +1,4 @@
+import { emitWarning } from '../../core/model/node-process.js'
 import type { InboxRecord } from '../../store/shared/inbox-port.js'
 import type { InboxSession, InNewSession } from './session.js'
 
@@ -39,7 +40,7 @@ export class SharedInboxDetector {
     }
 
     this.#reportedQueues.add(otherQueue)
-    process.emitWarning(
+    emitWarning(
       `Event ${record.eventId} from ${record.queueArn} was skipped because the handler for ${otherQueue} recorded it in ` +
         `${record.schema}.inbox. If these are different consumers, they are losing events: name each one with ` +
         'createInbox({ consumer }), and set ownsUnnamedInbox for only one of them',

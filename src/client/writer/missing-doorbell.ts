@@ -1,4 +1,5 @@
 import { doorbellState } from '../../core/model/invocation.js'
+import { emitWarning } from '../../core/model/node-process.js'
 
 /** Warns once per process if the relay should be invoked after each commit but the process has no doorbell. */
 export function warnIfDoorbellMissing(): void {
@@ -13,7 +14,7 @@ export function warnIfDoorbellMissing(): void {
     return
   }
 
-  process.emitWarning(
+  emitWarning(
     'OUTBOX_RING_AFTER_COMMIT is "on", but this database client does not invoke the relay. Call createDoorbell() when the service ' +
       'starts, and call ring() after each commit. Otherwise, events wait for the next scheduled run of the relay',
     'DoorbellWarning',

@@ -1,5 +1,6 @@
 import type { Agent, AgentOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
+import { findBuiltinModule } from '../../core/model/node-process.js'
 
 const MAX_IDLE_MS = 20_000
 /** The AWS SDK's default pool size. */
@@ -20,8 +21,7 @@ type AgentClass = new (options: AgentOptions) => Agent & { addRequest(...args: u
 export function createHttpsAgent(maxSockets: number = DEFAULT_MAX_SOCKETS): Agent | AgentOptions {
   const options = { keepAlive: true, maxSockets }
 
-  // Avoid a static import so that services can still bundle the Data API client for other runtimes.
-  const https = (globalThis.process as Partial<NodeJS.Process> | undefined)?.getBuiltinModule?.('node:https')
+  const https = findBuiltinModule('node:https') as { readonly Agent: AgentClass } | undefined
   if (https === undefined) {
     return options
   }
@@ -29,7 +29,7 @@ export function createHttpsAgent(maxSockets: number = DEFAULT_MAX_SOCKETS): Agen
   const expiryTimesMs = new WeakMap<Duplex, number>()
   const isExpired = (socket: Duplex): boolean => Date.now() > (expiryTimesMs.get(socket) ?? Infinity)
 
-  class ExpiringAgent extends (https.Agent as unknown as AgentClass) {
+  class ExpiringAgent extends https.Agent {
     override addRequest(...args: unknown[]): void {
       for (const [, sockets = []] of Object.entries(this.freeSockets)) {
         // The oldest sockets come first, and Node.js only skips destroyed sockets at the start of the list.
