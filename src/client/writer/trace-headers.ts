@@ -1,6 +1,6 @@
 import type { NewEventRow } from '../../store/shared/writing-port.js'
 import { getActiveTraceHeaders, type TraceHeaders } from '../../telemetry/tracing/trace-context.js'
-import { maxHeadersBytes } from './validate-event.js'
+import { maxHeadersBytes, normalizeHeaderName } from './validate-event.js'
 
 /**
  * Adds the active trace context to rows that don't have one. Without OpenTelemetry, the rows are returned unchanged.
@@ -13,8 +13,7 @@ export function withActiveTrace(rows: readonly NewEventRow[]): readonly NewEvent
 /** Omits trace headers that exceed the size limit because tracing must never fail a write. */
 function withTrace(headers: string | undefined, trace: TraceHeaders): string | undefined {
   const eventHeaders = JSON.parse(headers ?? '{}') as Readonly<Record<string, string>>
-  // Compare names the way they're published: lowercase letters and digits only.
-  if (Object.keys(eventHeaders).some((name) => /^traceparent$/i.test(name.replace(/[^a-z\d]/gi, '')))) {
+  if (Object.keys(eventHeaders).some((name) => normalizeHeaderName(name) === 'traceparent')) {
     return headers
   }
 

@@ -75,15 +75,17 @@ test('sqsEvent rejects input that is not an array of events', () => {
   expect(() => sqsEvent([undefined as never])).toThrow('must be an object, not')
 })
 
-test('sqsEvent warns about the options that it ignores', () => {
+test('sqsEvent warns once about each option that it ignores', () => {
   const event = orderPlaced(order)
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
   onTestFinished(() => warn.mockRestore())
 
-  for (const options of [{ fifo: true }, 'fifo', { order: 'fifo' }, undefined]) {
+  for (const options of [{ fifo: true }, { fifo: false }, 'fifo', { order: 'fifo' }, undefined]) {
     expect(sqsEvent([event], options as never).Records).toHaveLength(1)
   }
 
-  const warning = ['sqsEvent ignores the unknown option "fifo". Supported options: { order }', 'OutboxWarning']
-  expect(warn.mock.calls).toEqual([warning, warning])
+  expect(warn.mock.calls).toEqual([
+    ['sqsEvent ignores the unknown option "fifo". Supported options: { order }', 'OutboxWarning'],
+    ['sqsEvent ignores a string argument. Supported options: { order }', 'OutboxWarning'],
+  ])
 })
