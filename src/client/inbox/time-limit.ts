@@ -68,7 +68,8 @@ function readRemainingTime(
 export const createHandlerTimeoutError = (): OutboxError =>
   new OutboxError(
     'HandlerTimedOut',
-    'the function ran out of time before the event was handled: increase its timeout or reduce the batch size',
+    'the function ran out of time before the event was handled: increase its timeout or reduce the batch size. ' +
+      'If you increase the timeout, increase any retryFor and retryDelay by the same factor',
   )
 
 export const createDatabaseTimeoutError = (): OutboxError =>
