@@ -9,6 +9,8 @@ const MAX_TRANSACTIONS = 1_000
 
 const TRANSACTION_LOST = /^(Transaction)?NotFoundException|transaction \S+ is not found|SQLState: (25P03|08\w{3})\s*$/i
 const THROTTLED = /^(Throttl|TooManyRequests)/
+/** The inbox sends one of these statements when it abandons a handler. */
+const ENDS_SESSION = /^(SELECT pg_terminate_backend\(pg_backend_pid\(\)\)|KILL CONNECTION_ID\(\))$/
 
 interface BeginResponse {
   readonly output?: { readonly transactionId?: string }
@@ -38,9 +40,9 @@ function createIdleMiddleware(): Middleware {
   }
 
   return (next, context) => async (call) => {
-    const { transactionId } = call.input
-    // The caller has already given up, for example on an abandoned handler, so a longer timeout wouldn't help.
-    if (context.commandName === 'RollbackTransactionCommand') {
+    const { transactionId, sql = '' } = call.input
+    // The caller has already given up, so a longer timeout wouldn't help.
+    if (context.commandName === 'RollbackTransactionCommand' || ENDS_SESSION.test(sql)) {
       idleSinceMs.delete(transactionId)
       return next(call)
     }
