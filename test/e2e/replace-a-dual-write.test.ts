@@ -58,20 +58,12 @@ function createProject(files: Record<string, string>): string {
   return project
 }
 
-/** Runs tests as an existing database user with only the manual's grant added, and returns the report. */
+/** Runs tests that connect as a service's user with the manual's grant, and returns the report. */
 async function runAsService(tests: string, files: Record<string, string>): Promise<string> {
-  const asService = `
-    const owner = createDataApiDatabase(), secretArn = await stack.createUser({ role: 'shop_orders' })
-    for (const sql of ['GRANT INSERT ON orders TO shop_orders', ${JSON.stringify(grant.split(';')[0])}]) await owner.execute({ sql, repeatable: true })
-    process.env.OUTBOX_SECRET_ARN = secretArn
-  `
-  expect(tests).toContain('\nconst { placeOrder }')
+  expect(tests).toContain('stack.createUser')
+  expect(tests).toContain(grant.split(';')[0])
 
-  const cwd = createProject({
-    ...files,
-    'package.json': '{ "type": "module" }',
-    'orders.test.js': tests.replace('\nconst { placeOrder }', `\n${asService}$&`),
-  })
+  const cwd = createProject({ ...files, 'package.json': '{ "type": "module" }', 'orders.test.js': tests })
   const { stdout } = await run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })
   return stdout
 }

@@ -1,0 +1,106 @@
+// Follows the guides' advice about headers, database users and tests on the local stack.
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { compileFunction } from 'node:vm'
+import { transformSync } from 'esbuild'
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import {
+  createDataApiDatabase,
+  createInbox,
+  createOutbox,
+  createRdsDataClient,
+  sqsHandler,
+  type SqsHandler,
+} from '../../src/client/drivers/data-api.js'
+import { startLocalStack } from '../../src/local/index.js'
+import { blocksBelow } from '../support/commands/manual-steps.js'
+
+const destinations = { standard: { type: 'sqs', create: {} }, raw: { type: 'sqs', create: {}, format: 'raw' } } as const
+const routes = [{ eventType: 'OrderCreated', to: ['standard', 'raw'] }]
+const stack = await startLocalStack({ config: { destinations, routes }, port: 0, relays: 0 })
+afterAll(() => stack.stop())
+
+function connect(secretArn: string) {
+  const { endpoint, region, resourceArn, database } = stack.description
+  const client = createRdsDataClient({
+    endpoint,
+    region,
+    credentials: { accessKeyId: 'test', secretAccessKey: 'test' },
+  })
+  return createDataApiDatabase({ client, resourceArn, secretArn, database })
+}
+
+const owner = connect(stack.description.secretArn)
+const database = connect(await stack.createUser({ role: 'shop_orders', inbox: true }))
+await owner.execute({ sql: 'GRANT outbox_writer TO shop_orders', repeatable: true })
+
+async function reset(): Promise<void> {
+  await stack.invoke('relay')
+  await Promise.all(Object.keys(destinations).map((name) => stack.receive(name)))
+  await owner.execute({ sql: 'DELETE FROM outbox.events', repeatable: true })
+}
+afterEach(reset)
+
+/** Runs a code block with the specified variables, and returns its export. */
+function runExample(example: string, scope: Record<string, unknown>): Promise<unknown> {
+  const body = example.replace(/^import .*/, '').replace(/^export const \w+ =/m, 'return')
+  const { code } = transformSync(`(async () => { ${body} })()`, { loader: 'ts' })
+  return compileFunction(`return ${code}`, Object.keys(scope))(...Object.values(scope)) as Promise<unknown>
+}
+
+test.each([
+  ['standard', 'acme'],
+  ['raw', undefined],
+])("in the defaultHeaders example, a %s destination's handler sees the tenant as %s", async (destination, tenant) => {
+  const [example] = blocksBelow('docs/guide/write-events.md', '## Add headers to every event', 'ts')
+  const inbox = createInbox({ consumer: destination, database })
+  const log = vi.fn()
+  const scope = { AsyncLocalStorage, createOutbox, sqsHandler, database, inbox, console: { log } }
+
+  const handler = (await runExample(example!, scope)) as SqsHandler
+  await stack.invoke('relay')
+
+  expect(await handler(await stack.receive(destination))).toEqual({ batchItemFailures: [] })
+  expect(log.mock.calls).toEqual([[tenant]])
+})
+
+test("the ALTER ROLE example increases a local user's idle timeout", async () => {
+  const [, example] = blocksBelow('docs/guide/test-your-service.md', '### Test your grants', 'ts')
+  const stock = connect(await stack.createUser({ role: 'shop_stock' }))
+
+  await runExample(example!, { owner })
+
+  const { rows } = await stock.execute({ sql: 'SHOW idle_in_transaction_session_timeout', repeatable: true })
+  expect(rows).toEqual([{ idle_in_transaction_session_timeout: '2min' }])
+})
+
+test("the documented reset lets a test reuse an undelivered event's keys", async () => {
+  const event = { eventType: 'OrderCreated', orderingKey: 'order-42', idempotencyKey: 'OrderCreated:42' }
+  const write = (payload: object) => database.transaction((tx) => createOutbox().write(tx, [{ ...event, payload }]))
+  await write({ test: 1 })
+
+  await reset()
+  await write({ test: 2 })
+  await stack.invoke('relay')
+
+  expect((await stack.receive('raw')).Records).toMatchObject([{ body: '{"test":2}' }])
+})
+
+test("an unnamed inbox's error says that DataApiUser covers only named consumers", async () => {
+  const delivery = createInbox({ database }).handle(crypto.randomUUID(), () => Promise.resolve())
+
+  await expect(delivery).rejects.toThrow('only to named consumers')
+})
+
+test('startLocalStack warns about routes outside config, but not about its own options', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  // Use a busy port so that a second stack doesn't have to start.
+  const options = { port: Number(new URL(stack.description.endpoint).port), relays: 0, routes }
+
+  await expect(startLocalStack(options)).rejects.toThrow('in use')
+
+  expect(warn).toHaveBeenCalledExactlyOnceWith(
+    expect.stringContaining('ignores the unknown option "routes"'),
+    'OutboxWarning',
+  )
+})
