@@ -40,6 +40,7 @@ test.for(['before', 'after'])(
 test.each([
   [10_000, 'while waiting for the database'],
   [400, 'increase its timeout'],
+  [400, 'retryFor and retryDelay by the same factor'],
 ])(
   'if a Lambda function has %i ms left and starting the transaction times out, the inbox\'s error says "%s"',
   async (remainingMs, expected) => {
