@@ -18,7 +18,7 @@ const target = { resourceArn: api.resourceArn, secretArn: api.secretArn, databas
 const database = createDataApiDatabase({ ...target, client: createRdsDataClient(api.clientConfig) })
 const inbox = createInbox({ consumer: 'stock', database, schema })
 
-const WARNING = expect.stringMatching(/^IdleTransactionWarning: .* after 30 seconds .* DataApiUser's timeout/)
+const WARNING: unknown = expect.stringMatching(/^IdleTransactionWarning: .* after 30 seconds .* DataApiUser's timeout/)
 let nowMs = 0
 let warnings: string[] = []
 
@@ -54,7 +54,7 @@ async function expire(
 ) {
   const isMysql = engine === 'mysql'
   const { rows } = await tx.execute(`SELECT ${isMysql ? 'connection_id()' : 'pg_backend_pid()'} AS id`)
-  await tx.execute(isMysql ? 'SET wait_timeout = 1' : "SET idle_in_transaction_session_timeout = '200ms'")
+  await tx.execute(isMysql ? 'SET wait_timeout = 1' : "SET idle_in_transaction_session_timeout = '1s'")
 
   const sessions = isMysql ? 'information_schema.processlist WHERE id' : 'pg_stat_activity WHERE pid'
   await expect.poll(() => server.query(`SELECT 1 FROM ${sessions} = ${Number(rows[0]?.['id'])}`)).toEqual([])
@@ -65,6 +65,7 @@ describe('IdleTransactionWarning', () => {
   it.each([
     ['the default client', () => createDataApiDatabase(target)],
     ['createRdsDataClient', () => database],
+    // oxlint-disable-next-line typescript/no-deprecated -- released programs still use it
     ['the deprecated writer', () => deprecated.createDataApiDatabase(target)],
   ])('is emitted for every lost attempt with %s', async (_, connect) => {
     const work = (tx: DataApiTransaction) => expire(tx).then(() => tx.execute('SELECT 1'))
@@ -85,7 +86,7 @@ describe('IdleTransactionWarning', () => {
     })
   }
 
-  it.each([
+  it.each<[string, () => unknown]>([
     ['another transaction used the client', () => database.transaction((tx) => tx.execute('SELECT 1'))],
     ['the next call is throttled', () => api.inject({ fault: { kind: 'error', name: 'ThrottlingException' } })],
   ])('is emitted even if %s', async (_, interfere) => {
@@ -130,7 +131,9 @@ describe('IdleTransactionWarning', () => {
   it("isn't emitted if a slow handler commits, even if the response is lost", async () => {
     api.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
 
-    expect(await inbox.handle('2', async () => pause(100))).toMatchObject({ handled: true })
+    expect(await inbox.handle('2', (tx) => tx.execute('SELECT 1').then(() => pause(100)))).toMatchObject({
+      handled: true,
+    })
     expect(warnings).toEqual([])
   })
 

@@ -30,7 +30,7 @@ const inboxes: Record<string, () => onDataApi.Inbox<unknown>> = {
     return onDrizzle.createInbox<onDrizzle.DrizzleTransaction>({ ...options, database })
   },
   Kysely() {
-    const dialect = pool instanceof pg.Pool ? new PostgresDialect({ pool }) : new MysqlDialect({ pool: pool as never })
+    const dialect = pool instanceof pg.Pool ? new PostgresDialect({ pool }) : new MysqlDialect({ pool })
     return onKysely.createInbox({ ...options, database: new Kysely<object>({ dialect }) })
   },
 }

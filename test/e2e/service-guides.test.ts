@@ -44,7 +44,8 @@ afterEach(reset)
 function runExample(example: string, scope: Record<string, unknown>): Promise<unknown> {
   const body = example.replace(/^import .*/, '').replace(/^export const \w+ =/m, 'return')
   const { code } = transformSync(`(async () => { ${body} })()`, { loader: 'ts' })
-  return compileFunction(`return ${code}`, Object.keys(scope))(...Object.values(scope)) as Promise<unknown>
+  const run = compileFunction(`return ${code}`, Object.keys(scope)) as (...values: unknown[]) => Promise<unknown>
+  return run(...Object.values(scope))
 }
 
 test.each([

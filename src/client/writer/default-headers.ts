@@ -42,7 +42,7 @@ function toEntries(headers: object): [string, unknown][] {
   const type = Object.prototype.toString.call(headers).slice('[object '.length, -1)
   if (type !== 'Object') {
     // Prevent an unhandled rejection.
-    void Promise.allSettled([headers])
+    Promise.resolve(headers).catch(() => undefined)
     throw new ConfigurationError(
       'defaultHeaders',
       `defaultHeaders must return a plain object, not a value of type ${type}`,

@@ -20,7 +20,8 @@ describe.each(driverEntryPoints)('/%s', (name, library) => {
   })
 
   it('exported functions and inbox methods keep their released lengths', () => {
-    const inbox = library.createInbox({ consumer: 'stock', database: { transaction: vi.fn() } as never })
+    const createInbox: (options: never) => object = library.createInbox
+    const inbox = createInbox({ consumer: 'stock', database: { transaction: vi.fn() } } as never)
 
     expect(readLengths(inbox)).toEqual({ handle: name === 'sql' ? 3 : 2, once: 3, prune: 1 })
     expect(readLengths(library)).toMatchObject({
@@ -53,10 +54,11 @@ it.each<[string, object, Record<string, number>]>([
   ['/testing', testing, { receivedEvent: 1, recordTransaction: 2, sqsEvent: 1 }],
   ['/writer', deprecatedWriter, { createOutbox: 1, createDataApiDatabase: 1 }],
   ['/inbox', deprecatedInbox, { createInbox: 1, handleOnce: 3 }],
+  // oxlint-disable-next-line typescript/no-deprecated -- released programs still use it
   ['a deprecated writer', deprecatedWriter.createOutbox({ database }), { transaction: 2, writeEvents: 2 }],
   ['a database', database, { begin: 1, execute: 2, joinTransaction: 1, transaction: 2 }],
   ['a transaction', database.joinTransaction('id'), { commit: 1, execute: 0, rollback: 0 }],
-  ['an event definition', { definition, handler: definition.handler }, { definition: 2, handler: 1 }],
+  ['an event definition', { definition, handler: definition.handler.bind(definition) }, { definition: 2, handler: 1 }],
   [
     'a consumer',
     {
