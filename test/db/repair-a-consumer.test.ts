@@ -1,6 +1,6 @@
 import mysql from 'mysql2/promise'
 import pg from 'pg'
-import { afterAll, beforeAll, expect, inject, test } from 'vitest'
+import { afterAll, beforeAll, expect, inject, onTestFinished, test } from 'vitest'
 import * as onMysql from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
@@ -10,6 +10,7 @@ import { blocksBelow, fillInPlaceholders } from '../support/commands/manual-step
 import { mysqlConnection } from '../support/database/mysql-connection.js'
 import { freshDatabase } from '../support/database/postgres.js'
 import { delivered, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { buildCopySql, readMoveSection } from '../support/procedures/event-types.js'
 
 const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer missed', 'sql')
 const [skipSql = '', undoSkipSql = ''] = blocksBelow(
@@ -77,6 +78,40 @@ test("the runbook's inbox row without a consumer name makes an unnamed consumer 
   await rig.query(`INSERT INTO outbox.inbox ${row}`)
 
   expect(await handle(undefined, id)).toMatchObject({ handled: false })
+})
+
+test("repeating the guide's copy makes the new consumer skip only the moved events that the old one handled", async () => {
+  const [handled = '', unhandled = ''] = await rig.write('OrderPaid', null, 2)
+  const [otherType = ''] = await rig.write('InvoiceSent')
+  await handle('former', handled)
+  await handle('former', otherType)
+  await handle('bystander', unhandled)
+
+  await rig.query(buildCopySql('OrderPaid'))
+  await rig.query(buildCopySql('OrderPaid'))
+
+  expect(await handle('successor', handled)).toMatchObject({ handled: false })
+  expect(await handle('successor', unhandled)).toMatchObject({ handled: true })
+  expect(await handle('successor', otherType)).toMatchObject({ handled: true })
+})
+
+test("a service can write the moved type before the guide's copy commits", async () => {
+  const [id = ''] = await rig.write('OrderShipped')
+  await handle('former', id)
+  const session = pool instanceof pg.Pool ? await pool.connect() : await pool.getConnection()
+  const run = (sql: string) => (session as { query(sql: string): Promise<unknown> }).query(sql)
+  onTestFinished(async () => {
+    await run('ROLLBACK')
+    session.release()
+  })
+
+  if (rig.engine === 'mysql') {
+    await run(/On MySQL, first run `(.*?)`/.exec(readMoveSection())![1]!)
+  }
+  await run('BEGIN')
+  await run(buildCopySql('OrderShipped'))
+
+  expect(await rig.write('OrderShipped')).toHaveLength(1)
 })
 
 test('a replay without a destination filter reports that it resends events to a shared bus', async () => {

@@ -1,8 +1,14 @@
+import { eventHandler } from '../../../src/client/inbox/event-handler.js'
 import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
 import type { ShopDatabase } from './database.js'
 
 /** Each event's payload contains its index in the ledger. */
 export type ShopMessage = Pick<ReceivedEvent<{ readonly n: number }>, 'id' | 'replayid' | 'data'>
+
+/** What a consumer does with each event type. `*` stands for all other types. */
+export type Handlers = Readonly<Record<string, 'apply' | 'ignore' | 'throw'>>
+
+const HANDLER_FAILURE = new Error('the handler failed')
 
 /** A consumer handles its messages only when the shop tells it to. */
 export class Consumer {
@@ -15,6 +21,10 @@ export class Consumer {
   hasInbox = true
   /** The name that it passes to `createInbox`. */
   inboxName: string
+  /** Only applies to a consumer that has an inbox. */
+  handlers: Handlers = { '*': 'apply' }
+  /** Messages that were received but not deleted. A failing message blocks the rest until the next attempt. */
+  #received: ShopMessage[] = []
 
   constructor(
     readonly name: string,
@@ -27,24 +37,31 @@ export class Consumer {
   }
 
   async work(): Promise<void> {
-    const inbox = this.database.inboxOf(this.inboxName)
+    const handle = this.#createHandler()
     while (this.isRunning) {
-      const messages = await this.take()
-      if (messages.length === 0) {
+      if (this.#received.length === 0) {
+        this.#received.push(...(await this.take()))
+      }
+      const [message] = this.#received
+      if (message === undefined) {
         return
       }
-      if (!this.hasInbox) {
-        this.effects.push(...messages)
-      } else {
-        for (const message of messages) {
-          await inbox.handle(message, () => Promise.resolve(this.effects.push(message)))
+
+      try {
+        await handle(message as ReceivedEvent)
+      } catch (error) {
+        if (error === HANDLER_FAILURE) {
+          return
         }
+        throw error
       }
+      this.#received.shift()
     }
   }
 
   /** Deletes the messages in its queue. */
   async purge(): Promise<void> {
+    this.#received = []
     while ((await this.take()).length > 0) {}
   }
 
@@ -59,5 +76,19 @@ export class Consumer {
       )
       this.effects = effects
     }
+  }
+
+  #createHandler(): (event: ReceivedEvent) => Promise<unknown> {
+    const actions = {
+      apply: (event: ReceivedEvent) => Promise.resolve(this.effects.push(event as ShopMessage)),
+      ignore: () => Promise.resolve(),
+      throw: () => Promise.reject(HANDLER_FAILURE),
+    }
+    if (!this.hasInbox) {
+      return actions.apply
+    }
+
+    const handlers = Object.entries(this.handlers).map(([type, action]) => [type, actions[action]] as const)
+    return eventHandler<unknown>(this.database.inboxOf(this.inboxName), Object.fromEntries(handlers))
   }
 }

@@ -31,7 +31,7 @@ type Statement = (sql: string) => Promise<unknown>
 
 const TYPES = ['OrderPlaced', 'PriceChanged', 'InvoiceRequested', 'InvoiceCancelled', 'PaymentReceived']
 
-/** These are written between every two steps. Each key has every type. */
+/** Each key has every type. */
 const BYSTANDERS: readonly NewEvent[] = [
   ...TYPES.flatMap((type) => [
     { type, key: 'order-1' },
@@ -80,6 +80,8 @@ export async function openShop(database: ShopDatabase): Promise<Shop> {
 export class Shop {
   /** All committed events in commit order. */
   readonly ledger: ShopEvent[] = []
+  /** The events that the service writes between every two steps. */
+  traffic = BYSTANDERS
   isWriting = true
   isRelayRunning = true
   /** Commits events. Override this to simulate a service that writes to an adopted table. */
@@ -123,6 +125,12 @@ export class Shop {
 
   async close(): Promise<void> {
     await this.#relay?.stop()
+  }
+
+  /** Replaces all routes and deploys the result. A pattern can have a `*` only at its end. */
+  replaceRoutes(routes: Record<string, readonly string[]>) {
+    this.#routes = {}
+    return this.deploy({}, routes)
   }
 
   /** Replaces a destination in every route and deploys the result. */
@@ -177,7 +185,7 @@ export class Shop {
   /** Runs the services, the relay and the consumers once, skipping any that are stopped. */
   async work(): Promise<void> {
     if (this.isWriting) {
-      await this.write(...BYSTANDERS)
+      await this.write(...this.traffic)
     }
     await this.deliver()
   }
@@ -212,8 +220,9 @@ export class Shop {
   }
 
   #resolveDestinations({ type, destination }: NewEvent): readonly string[] {
-    const [, routed = []] =
-      Object.entries(this.#routes).find(([pattern]) => type.startsWith(pattern.slice(0, -1))) ?? []
+    const matches = (pattern: string) =>
+      pattern.endsWith('*') ? type.startsWith(pattern.slice(0, -1)) : type === pattern
+    const [, routed = []] = Object.entries(this.#routes).find(([pattern]) => matches(pattern)) ?? []
     return destination === undefined ? routed : [destination]
   }
 

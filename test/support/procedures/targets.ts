@@ -1,5 +1,6 @@
 // Creates the resources behind the shop's destinations, and their consumers.
 import { EventBridge } from '@aws-sdk/client-eventbridge'
+import { SNS } from '@aws-sdk/client-sns'
 import { DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { onTestFinished, vi } from 'vitest'
 import { fromSqs } from '../../../src/client/inbox/sqs-record.js'
@@ -18,6 +19,7 @@ type Read = (message: ReceivedMessage) => ShopMessage
 export async function startTargets(database: ShopDatabase) {
   const services = await startTestServices()
   const eventBridge = new EventBridge(sdkOptions(services.endpoint.url))
+  const sns = new SNS(sdkOptions(services.endpoint.url))
   const aws = { AWS_ENDPOINT_URL: services.endpoint.url, AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }
   for (const [name, value] of Object.entries(aws)) {
     vi.stubEnv(name, value)
@@ -25,6 +27,7 @@ export async function startTargets(database: ShopDatabase) {
   onTestFinished(async () => {
     vi.unstubAllEnvs()
     eventBridge.destroy()
+    sns.destroy()
     await services.stop()
   })
 
@@ -67,6 +70,23 @@ export async function startTargets(database: ShopDatabase) {
       services.sqsClient.send(new DeleteQueueCommand({ QueueUrl: await createQueue(name) })),
     disableRule: (name: string, bus: string) =>
       eventBridge.putRule({ EventBusName: bus, Name: name, EventPattern: '{"source":["nobody"]}' }),
+
+    /** Limits a subscriber of `bus` or `ordered` to these types, as the `events` prop of `ConsumerQueue` does. */
+    async setEvents(name: string, types: readonly string[]) {
+      if (consumers[name]!.sources.has('bus')) {
+        const EventPattern = JSON.stringify({ 'detail-type': types })
+        await eventBridge.putRule({ EventBusName: 'bus', Name: name, EventPattern })
+        return
+      }
+
+      const { Subscriptions = [] } = await sns.listSubscriptionsByTopic({ TopicArn: topicArn })
+      const subscription = Subscriptions.find(({ Endpoint }) => Endpoint === queueArn(getQueueName(name)))
+      await sns.setSubscriptionAttributes({
+        SubscriptionArn: subscription!.SubscriptionArn,
+        AttributeName: 'FilterPolicy',
+        AttributeValue: JSON.stringify({ eventType: types }),
+      })
+    },
 
     bus: async (Name: string) => ({
       type: 'eventbridge',

@@ -88,12 +88,13 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: 'a consumer is removed',
-    section: 'guide/fan-out.md#Remove a consumer',
+    section: 'guide/change-destinations.md#Remove a consumer',
     cause: (shop) => ({
       prose: [
         [/Remove the consumer from the routes/, () => shop.replaceInRoutes('orders', [])],
         [/Wait until/, ({ text }) => text.includes('scheduled') && shop.passADay()],
         [/Remove the destination/, () => shop.deploy({ orders: undefined })],
+        [/delete its function/, () => (shop.consumer('orders').isRunning = false)],
       ],
     }),
   },

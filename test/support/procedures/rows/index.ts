@@ -1,8 +1,11 @@
 import type { Row } from '../row.js'
 import { actionRows } from './actions.js'
 import { adoptionRows } from './adoption.js'
+import { changeRows } from './changes.js'
 import { consumerRows } from './consumers.js'
 import { destinationRows } from './destinations.js'
+import { mistakeRows } from './mistakes.js'
+import { moveRows } from './moves.js'
 import { replayRows } from './replays.js'
 import { wrongReplayRows } from './wrong-replay.js'
 
@@ -12,5 +15,8 @@ export const rows: readonly Row[] = [
   ...replayRows,
   ...wrongReplayRows,
   ...consumerRows,
+  ...changeRows,
+  ...moveRows,
+  ...mistakeRows,
   ...adoptionRows,
 ]
