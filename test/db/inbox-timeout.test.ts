@@ -169,7 +169,7 @@ describe('an inbox with a Lambda deadline', () => {
   })
 
   test('skips a redelivered event if its first delivery committed after the deadline', async () => {
-    const { context, expire } = invocation()
+    const { context, expire } = invocation({ graceMs: 1 })
     const returned = gate()
     api.inject({
       operation: 'CommitTransaction',
@@ -242,7 +242,7 @@ describe('an inbox with a Lambda deadline', () => {
       const blockedSql = 'INSERT INTO orders (id) VALUES (2)'
       const release = await database.hold(blockedSql)
       try {
-        const { context, expire } = invocation({ graceMs: 10_000 })
+        const { context, expire } = invocation()
         const handled = onPg
           .createInbox({ database: pool, ...options })
           .handle('role', (tx) => tx.query(blockedSql), { context })

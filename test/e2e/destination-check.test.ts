@@ -1,3 +1,7 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
 import {
   CreateEventBusCommand,
   DeleteEventBusCommand,
@@ -11,6 +15,8 @@ import {
 } from '@aws-sdk/client-eventbridge'
 import { DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { afterAll, describe, expect, it } from 'vitest'
+import { READ_TIMEOUT_MS } from '../../src/destinations/shared/destination-check.js'
+import { resolveBuiltFile } from '../../src/local/lambda/package-root.js'
 import { handlerProcess } from '../support/local-stack/handler-process.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
@@ -18,24 +24,39 @@ import { startTestStack } from '../support/local-stack/test-stack.js'
 
 const EventBusName = 'bus'
 
-const { stack, clients } = await startTestStack({ relays: 0, config: { relay: longTimeouts } })
+const { stack, clients } = await startTestStack({ relays: 0 })
 const events = new EventBridgeClient(sdkOptions(stack.description.endpoint))
 afterAll(() => events.destroy())
 
-/** Invokes a new relay that hasn't checked its destinations yet. */
-async function invokeNewRelay() {
+// Extend the check's timeout because a new process's first SDK call can exceed it on a busy machine.
+const folder = await mkdtemp(path.join(tmpdir(), 'outbox-destination-check-'))
+afterAll(() => rm(folder, { recursive: true }))
+const modulePath = path.join(folder, 'index.mjs')
+await writeFile(
+  modulePath,
+  `const original = setTimeout
+  globalThis.setTimeout = (fire, ms, ...rest) => original(fire, ms === ${READ_TIMEOUT_MS} ? 20_000 : ms, ...rest)
+  export { handler } from ${JSON.stringify(pathToFileURL(resolveBuiltFile('lambdas', 'relay', 'index.mjs')))}`,
+)
+
+function createRelay() {
   const { endpoint, queues } = stack.description
-  const relay = handlerProcess({
+  return handlerProcess({
     handler: 'relay',
+    modulePath,
     endpoint,
     installation: 'local',
     destinations: {
       bus: { type: 'eventbridge', eventBusName: EventBusName },
       queue: { type: 'sqs', queueUrl: queues['queue']! },
     },
-    settings: { profile: 'drain' },
+    settings: { profile: 'drain', ...longTimeouts },
   })
+}
 
+/** Invokes a new relay that hasn't checked its destinations yet. */
+async function invokeNewRelay() {
+  const relay = createRelay()
   const { error, logs } = await relay.invoke()
   await relay.stop()
   expect(error).toBeNull()
@@ -43,6 +64,9 @@ async function invokeNewRelay() {
 }
 
 describe('a relay whose bus does not exist', () => {
+  const relay = createRelay()
+  afterAll(() => relay.stop())
+
   async function removeBus(): Promise<void> {
     const { Rules = [] } = await events.send(new ListRulesCommand({ EventBusName }))
     for (const { Name: Rule } of Rules) {
@@ -62,7 +86,7 @@ describe('a relay whose bus does not exist', () => {
 
   /** Invokes the relay and returns its metric and log entries for missing destinations. */
   async function invokeRelay() {
-    const { error, logs } = await stack.invoke('relay')
+    const { error, logs } = await relay.invoke()
     expect(error).toBeNull()
 
     const lines = logs

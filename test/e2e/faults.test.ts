@@ -157,7 +157,7 @@ describe('a relay under injected faults', () => {
     expect(await getHitCounts()).toEqual([1, 1, 1, 1])
 
     // The remaining events are waiting for a retry.
-    await expect.poll(async () => (await runRelay()).due, { timeout: 30_000 }).toBe(0)
+    await expect.poll(async () => (await runRelay()).due).toBe(0)
     for (const [destination, , queue] of destinations) {
       // A lost response duplicates every message in the request, except in a FIFO queue.
       const messages = await clients.take(queue, payloads.length)

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { SQS } from '@aws-sdk/client-sqs'
-import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import {
   createDataApiDatabase,
   createInbox,
@@ -15,6 +15,7 @@ import { receivedEvent, sqsEvent } from '../../src/local/testing.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { startTestStack } from '../support/local-stack/test-stack.js'
+import { holdTimers } from '../support/relay/held-timers.js'
 
 // As in a service's module, this runs before the variables are set.
 const database = createDataApiDatabase()
@@ -25,8 +26,8 @@ const destinations = {
   billing: { type: 'sqs', create: { maxReceiveCount: 2, visibilityTimeoutSeconds: 0 } },
 } as const
 const config = { destinations, routes: [{ eventType: '*', to: 'bus' }], relay: longTimeouts }
-// One test counts the stack's calls, so the monitor must not run.
-const { stack, clients } = await startTestStack({ relays: 0, config, periods: { monitor: 3600 } })
+const { stack, clients, connect } = await startTestStack({ relays: 0, config })
+const admin = await connect()
 const sqs = new SQS(sdkOptions(stack.description.endpoint))
 beforeEach(() => {
   for (const [name, value] of Object.entries(stack.environment)) {
@@ -223,40 +224,47 @@ test.for([
   await expect(startLocalConsumer({ ...options, ...invalidOptions })).rejects.toThrow(message)
 })
 
-test('inbox pruning with retentionDays adds three Data API calls per 100 events and only warns if it fails', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
+describe('inbox pruning with retentionDays', () => {
+  // A batch can work for 80% of its 2.5-second limit.
+  const pruneTimers = holdTimers(2_000)
 
-  const createHandler = (retentionDays?: number) =>
-    sqsHandler(createInbox({ consumer: 'pruned', database, retentionDays }), { A: () => Promise.resolve() })
-  const countCalls = async (handler: ReturnType<typeof createHandler>, events: number, remainingMs = 60_000) => {
-    const getTotalCalls = async () => Object.values((await stack.state()).calls).reduce((sum, calls) => sum + calls)
-    const before = await getTotalCalls()
-    const batch = sqsEvent(Array.from({ length: events }, () => ({ eventType: 'A', payload: {} })))
-    expect(await handler(batch, { getRemainingTimeInMillis: () => remainingMs })).toEqual({ batchItemFailures: [] })
-    return (await getTotalCalls()) - before
-  }
+  test('adds three Data API calls per 100 events and only warns if it fails', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    onTestFinished(() => warn.mockRestore())
 
-  const [plainHandler, pruningHandler] = [createHandler(), createHandler(30)]
-  expect(await countCalls(pruningHandler, 1)).toBe((await countCalls(plainHandler, 1)) + 3)
-  expect(await countCalls(pruningHandler, 100)).toBe((await countCalls(plainHandler, 1)) * 100 + 3)
-  expect(() => createHandler(0)).toThrow('retentionDays must be an integer from 1 to 36500, not 0')
+    const createHandler = (retentionDays?: number) =>
+      sqsHandler(createInbox({ consumer: 'pruned', database, retentionDays }), { A: () => Promise.resolve() })
+    const countCalls = async (handler: ReturnType<typeof createHandler>, events: number) => {
+      const getTotalCalls = async () => Object.values((await stack.state()).calls).reduce((sum, calls) => sum + calls)
+      const before = await getTotalCalls()
+      const batch = sqsEvent(Array.from({ length: events }, () => ({ eventType: 'A', payload: {} })))
+      expect(await handler(batch, { getRemainingTimeInMillis: () => 600_000 })).toEqual({ batchItemFailures: [] })
+      return (await getTotalCalls()) - before
+    }
 
-  for (const body of [
-    "RAISE insufficient_privilege USING MESSAGE = 'permission denied for table inbox_events'",
-    'PERFORM pg_sleep(4)',
-  ]) {
-    await clients.execute(
-      `CREATE OR REPLACE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NULL; END $$`,
-    )
-    await clients.execute(
-      'CREATE OR REPLACE TRIGGER hinder BEFORE DELETE ON outbox.inbox_events EXECUTE FUNCTION hinder()',
-    )
-    await countCalls(createHandler(30), 2, 4_000)
-  }
+    const [plainHandler, pruningHandler] = [createHandler(), createHandler(30)]
+    expect(await countCalls(pruningHandler, 1)).toBe((await countCalls(plainHandler, 1)) + 3)
+    expect(await countCalls(pruningHandler, 100)).toBe((await countCalls(plainHandler, 1)) * 100 + 3)
+    expect(() => createHandler(0)).toThrow('retentionDays must be an integer from 1 to 36500, not 0')
 
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('DELETE'), 'InboxPruneWarning'],
-    ['the inbox was not pruned: it took too long', 'InboxPruneWarning'],
-  ])
+    const runBeforeDelete = (body: string) =>
+      admin.query(`
+        CREATE OR REPLACE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NULL; END $$;
+        CREATE OR REPLACE TRIGGER hinder BEFORE DELETE ON outbox.inbox_events EXECUTE FUNCTION hinder()`)
+    await runBeforeDelete("RAISE insufficient_privilege USING MESSAGE = 'permission denied for table inbox_events'")
+    await countCalls(createHandler(30), 2)
+
+    await runBeforeDelete('PERFORM pg_advisory_xact_lock(1)')
+    await admin.query('SELECT pg_advisory_lock(1)')
+    const blockedBatch = countCalls(createHandler(30), 2)
+    await expect.poll(async () => (await admin.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount).toBe(1)
+    pruneTimers.expire()
+    await blockedBatch
+    await admin.query('SELECT pg_advisory_unlock(1)')
+
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('DELETE'), 'InboxPruneWarning'],
+      ['the inbox was not pruned: it took too long', 'InboxPruneWarning'],
+    ])
+  })
 })

@@ -118,7 +118,7 @@ describe('outbox local, with the AWS SDK as its client', () => {
     })
 
     try {
-      await expect.poll(countDeletes, { timeout: 20_000 }).toBe(before + 2)
+      await expect.poll(countDeletes).toBe(before + 2)
       expect((await database.query('SELECT orders FROM customers')).rows).toEqual([{ orders: 1 }])
     } finally {
       consumer.kill()

@@ -240,7 +240,7 @@ it.each([
     }
     const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before })
 
-    await expect.poll(() => rig.sourceIds(), { timeout: 15_000 }).toEqual([uuid(1)])
+    await expect.poll(() => rig.sourceIds()).toEqual([uuid(1)])
     // PostgreSQL backs off within that statement.
     expect(rig.isMysql && sendsBothRows).toBe(false)
 

@@ -56,31 +56,27 @@ export function describeDataApiService(
       expect(await countOrdersAndEvents()).toEqual([1, 1])
     })
 
-    test(
-      "transaction() waits for a running inbox.once callback, but a commit() inside the callback doesn't",
-      { timeout: 10_000 },
-      async () => {
-        const inbox = createInbox({ database })
-        const tx = await database.begin()
-        await inbox.once(tx, 'e1', async () => {
-          await tx.execute(insertOrderSql(1))
-          await tx.commit()
-        })
+    test("transaction() waits for a running inbox.once callback, but a commit() inside the callback doesn't", async () => {
+      const inbox = createInbox({ database })
+      const tx = await database.begin()
+      await inbox.once(tx, 'e1', async () => {
+        await tx.execute(insertOrderSql(1))
+        await tx.commit()
+      })
 
-        await database.transaction(
-          (other) =>
-            new Promise<void>((leave) => {
-              void inbox.once(other, 'e2', async () => {
-                leave()
-                await new Promise((resolve) => setTimeout(resolve, 50))
-                await other.execute(insertOrderSql(2))
-              })
-            }),
-        )
+      await database.transaction(
+        (other) =>
+          new Promise<void>((leave) => {
+            void inbox.once(other, 'e2', async () => {
+              leave()
+              await new Promise((resolve) => setTimeout(resolve, 50))
+              await other.execute(insertOrderSql(2))
+            })
+          }),
+      )
 
-        expect(await countOrdersAndEvents()).toEqual([2, 0])
-      },
-    )
+      expect(await countOrdersAndEvents()).toEqual([2, 0])
+    })
 
     test('rollback() has no effect if commit() is already in progress', async () => {
       const tx = await database.begin()

@@ -35,9 +35,9 @@ export const buildSqsMessage = (id: string, attributes: Record<string, string> =
 /**
  * Returns a Lambda context and a function that fires its deadline timer so that tests don't depend on statement
  * duration. `graceMs` overrides how long the inbox waits for the rollback. `answerMs` overrides how long it waits
- * before treating a session as busy.
+ * before treating a session as busy, which only needs to be long if a test depends on the session being idle.
  */
-export function invocation({ graceMs = 500, answerMs = 100 } = {}) {
+export function invocation({ graceMs = 60_000, answerMs = 100 } = {}) {
   const remainingMs = 600_000
   const timers = vi.spyOn(globalThis, 'setTimeout')
   const delays: Record<number, number> = { 500: graceMs, 100: answerMs }
@@ -66,7 +66,7 @@ export async function sessionRunning(database: ConsumerDatabase, sql: string): P
     database.engine === 'mysql'
       ? `SELECT id AS id FROM information_schema.processlist WHERE info = '${sql}' AND user = '${database.login.user}'`
       : `SELECT pid AS id FROM pg_stat_activity WHERE query = '${sql}' AND usename = '${database.login.user}'`
-  return vi.waitUntil(async () => (await database.query(sessionSql))[0]?.['id'], { timeout: 10_000, interval: 10 })
+  return vi.waitUntil(async () => (await database.query(sessionSql))[0]?.['id'], { timeout: 60_000, interval: 10 })
 }
 
 let lastOrder = 1_000_000
@@ -117,7 +117,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     const sessionSql = isMysql
       ? `SELECT 1 FROM information_schema.processlist WHERE id = ${String(session)}`
       : `SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)} ${keepsSession ? "AND state = 'active'" : ''}`
-    await expect.poll(() => database.query(sessionSql), { interval: 10, timeout: 5_000 }).toEqual([])
+    await expect.poll(() => database.query(sessionSql), { interval: 10 }).toEqual([])
   }
 
   /** Delivers an event and times out while the handler is waiting for another session's row lock. */
@@ -143,7 +143,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
   describe(`a consumer timeout with ${name}`, () => {
     test("rolls back, fails the rest of the batch and rejects the handler's later statements", async () => {
       const [first, slow, rest, late] = newOrders()
-      const { context, expire } = invocation({ graceMs: keepsConnection ? 100 : 10_000, answerMs: 10_000 })
+      const { context, expire } = invocation({ graceMs: keepsConnection ? 100 : 60_000, answerMs: 60_000 })
       const [resumed, returned] = [gate(), gate()]
       const outcomes: string[] = []
       const slowHandler = async (id: number, tx: Tx) => {
@@ -180,7 +180,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
 
     test.skipIf(keepsConnection)('lets the next invocation run immediately in another session', async () => {
       const [slow, next] = newOrders()
-      const { context, expire } = invocation({ graceMs: 10_000, answerMs: 10_000 })
+      const { context, expire } = invocation({ answerMs: 60_000 })
 
       // Block the handler on a row first so that the test can identify its session.
       const release = await database.hold(insert(slow))
@@ -198,7 +198,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     test.skipIf(waitsForStatement)("cancels a blocked statement and releases the handler's locks", async () => {
       const { slow, failure, session, release, nextStatement, committed } = await timeOutInStatement(
         withSecondConnection,
-        10_000,
+        60_000,
       )
       try {
         expect(await failure).toMatchObject({

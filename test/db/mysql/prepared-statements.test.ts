@@ -42,7 +42,6 @@ const options = {
   engine: 'mysql',
   mysqlUrl: server.url(''),
   relays: 0,
-  periods: { monitor: 3600 },
   inbox: 'off',
 } as const
 const { stack } = await startTestStack({ ...options, config })

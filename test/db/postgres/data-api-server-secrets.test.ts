@@ -77,9 +77,7 @@ describe('the local Data API with an external Secrets Manager', () => {
       await owner.query("ALTER ROLE clerk PASSWORD 'new'")
       const authError = expect.stringContaining('password authentication failed for user "clerk"') as string
       // Polling keeps the open connection in use.
-      await expect
-        .poll(() => select(oldSecret, passwordApi, 'postgres'), { timeout: 10_000 })
-        .toMatchObject({ message: authError })
+      await expect.poll(() => select(oldSecret, passwordApi, 'postgres')).toMatchObject({ message: authError })
       expect(await select(oldSecret, passwordApi, 'postgres')).toMatchObject({ message: authError })
       expect(await select(newSecret, passwordApi, 'postgres')).toMatchObject(clerk)
     } finally {
@@ -108,5 +106,5 @@ it("the local Data API reuses an idle connection when the user's connection limi
   const first = await open()
   await expect(open()).rejects.toThrow('too many connections')
   first.release()
-  await expect.poll(async () => (await open()).id, { timeout: 10_000 }).toBe(first.id)
+  await expect.poll(async () => (await open()).id).toBe(first.id)
 })

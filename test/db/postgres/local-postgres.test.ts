@@ -223,7 +223,7 @@ describe('local PostgreSQL', () => {
       expect(await isListening(port)).toBe(true)
 
       child.kill(signal)
-      await expect.poll(() => isGone(dataDirectory, port, pid), { timeout: 15_000 }).toBe(true)
+      await expect.poll(() => isGone(dataDirectory, port, pid)).toBe(true)
     },
   )
 
@@ -235,7 +235,7 @@ describe('local PostgreSQL', () => {
       process.kill(pid, 'SIGSTOP')
       child.kill('SIGKILL')
 
-      await expect.poll(() => exists(join(dataDirectory, '..')), { timeout: 30_000 }).toBe(false)
+      await expect.poll(() => exists(join(dataDirectory, '..'))).toBe(false)
       await expect.poll(() => isGone(dataDirectory, port, pid)).toBe(true)
     },
   )
@@ -248,7 +248,7 @@ describe('local PostgreSQL', () => {
       expect((await stat(dataDirectory)).uid).toBe(NOBODY)
 
       child.kill('SIGKILL')
-      await expect.poll(() => isGone(dataDirectory, port, pid), { timeout: 15_000 }).toBe(true)
+      await expect.poll(() => isGone(dataDirectory, port, pid)).toBe(true)
     },
   )
 })

@@ -12,7 +12,7 @@ beforeAll(async () => {
 })
 afterEach(async () => {
   service.server.clearFaults()
-  await expect.poll(() => service.server.dataApi.openTransactions().length, { timeout: 10_000 }).toBe(0)
+  await expect.poll(() => service.server.dataApi.openTransactions().length).toBe(0)
   await service.server.db.query('TRUNCATE outbox.events, outbox.queue, orders')
   service.server.requests.length = 0
 })
@@ -118,7 +118,7 @@ describe('concurrent writes with idempotency keys', () => {
     })
     await insertSignal
     const second = write([event('a', 2)], 2)
-    await expect.poll(countWaitingSessions, { timeout: 10_000 }).toBe(1)
+    await expect.poll(countWaitingSessions).toBe(1)
     finish()
     return Promise.allSettled([first, second])
   }

@@ -16,7 +16,7 @@ beforeAll(async () => {
 afterEach(async () => {
   service.server.clearFaults()
   idleTimers.expire()
-  await expect.poll(() => service.server.dataApi.openTransactions().length, { timeout: 10_000 }).toBe(0)
+  await expect.poll(() => service.server.dataApi.openTransactions().length).toBe(0)
   await service.server.db.query('TRUNCATE outbox.events, outbox.queue, orders')
   service.server.requests.length = 0
 })

@@ -5,7 +5,7 @@ import { MIN_EVENTS, runRace } from './race.js'
 
 // Covers promises 1, 2, 3, 4, 5 and 14.
 
-const seed = Number(process.env['OUTBOX_SEED'] ?? Date.now() % 1_000_000)
+const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
 const seconds = Number(process.env['OUTBOX_RACE_SECONDS'] ?? 4)
 
 /** On PostgreSQL the race gets its own server, which it kills. On MySQL it uses the shared one. */

@@ -5,6 +5,7 @@ import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { isAlive } from '../../../src/local/server/processes.js'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../..', import.meta.url))
@@ -26,7 +27,7 @@ export async function buildRelease(revision: string): Promise<string> {
 
   // Each caller builds in a separate folder, and the first rename wins.
   await mkdir(cache, { recursive: true })
-  const staging = await mkdtemp(path.join(cache, `staging-${commit}-${Date.now()}-`))
+  const staging = await mkdtemp(path.join(cache, `staging-${commit}-${Date.now()}-${process.pid}-`))
   try {
     await waitForEarlierBuild(staging, `staging-${commit}-`)
     if (existsSync(folder)) {
@@ -49,14 +50,17 @@ export async function buildRelease(revision: string): Promise<string> {
   }
 }
 
-/** Limits the wait because a killed build leaves its folder behind. */
+/** Checks each builder's process because a killed build leaves its folder behind. */
 async function waitForEarlierBuild(staging: string, prefix: string): Promise<void> {
-  const isAhead = (name: string): boolean =>
-    name.startsWith(prefix) &&
-    name < path.basename(staging) &&
-    Date.now() - parseInt(name.slice(prefix.length)) < 90_000
-  while ((await readdir(cache)).some(isAhead)) {
-    await setTimeout(200)
+  const earlierBuilds = (await readdir(cache)).filter(
+    (name) => name.startsWith(prefix) && name < path.basename(staging),
+  )
+
+  for (const name of earlierBuilds) {
+    const pid = Number(name.split('-').at(-2))
+    while (existsSync(path.join(cache, name)) && (await isAlive(pid))) {
+      await setTimeout(200)
+    }
   }
 }
 

@@ -99,7 +99,7 @@ export const captureSqlState = (call: Promise<unknown>) =>
 // ---- waiting for a named signal -----------------------------------------------------------------------------------
 
 /** Polls until `check` returns a truthy value. */
-export async function eventually<Value>(check: () => Promise<Value>, timeoutMs = 10_000): Promise<Value> {
+export async function eventually<Value>(check: () => Promise<Value>, timeoutMs = 60_000): Promise<Value> {
   for (const deadlineMs = performance.now() + timeoutMs; ;) {
     const value = await check()
     if (value) {

@@ -76,7 +76,7 @@ function synthesizeResources(stack: Stack): Resources {
 /** Starts the account's services. Call it at the top level. */
 export async function startShopAccount() {
   const engine = inject('mysqlUrl') === undefined ? 'postgres' : 'mysql'
-  const { stack: local, clients } = await startTestStack({ engine, relays: 0, periods: { monitor: 3600 } })
+  const { stack: local, clients } = await startTestStack({ engine, relays: 0 })
   const { endpoint, resourceArn, secretArn, database, queues } = local.description
 
   const responses = await startCloudFormationEndpoint()

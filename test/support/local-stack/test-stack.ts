@@ -15,7 +15,9 @@ export interface TestStack {
 /** Starts a local stack on a free port and stops it after the file's last test. Call it at the top level. */
 export async function startTestStack(options: LocalStackOptions): Promise<TestStack> {
   const lines: string[] = []
-  const stack = await startLocalStack({ port: 0, log: (line) => lines.push(line), ...options })
+  // On a slow machine, a scheduled monitor run would add calls and log lines in the middle of a test.
+  const periods = { monitor: 3600, ...options.periods }
+  const stack = await startLocalStack({ port: 0, log: (line) => lines.push(line), ...options, periods })
   const clients = outboxClients(stack.description)
   afterAll(async () => {
     clients.destroy()

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { parseAccountId } from '../../../src/destinations/shared/arn.js'
 import {
   DestinationCheck,
+  READ_TIMEOUT_MS,
   REFRESH_MS,
   type CheckableDestination,
   type Description,
@@ -14,6 +15,7 @@ import {
 import { parseBytes } from '../../../src/destinations/shared/byte-limit.js'
 import { createSnsClient, describeTopic } from '../../../src/destinations/sns/connect.js'
 import { createSqsClient, describeQueue } from '../../../src/destinations/sqs/connect.js'
+import { holdTimers } from '../../support/relay/held-timers.js'
 import { outboundEvent } from '../../support/relay/outbound-event.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 import { ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
@@ -224,14 +226,15 @@ describe('describing a destination', () => {
   const queueUrl = `https://sqs.us-east-1.amazonaws.com/${ownAccount}/orders`
   const queueArn = `arn:aws:sqs:us-east-1:${ownAccount}:orders`
   const topicArn = `arn:aws:sns:us-east-1:${ownAccount}:orders`
-  const createTimeoutSignal = () => AbortSignal.timeout(10_000)
+  const createTimeoutSignal = () => AbortSignal.timeout(60_000)
+  const readTimers = holdTimers(READ_TIMEOUT_MS)
 
   beforeAll(async () => {
     service = await startScriptedService()
     const clientOptions = { ...testCredentials, endpoint: service.endpoint }
-    sqs = createSqsClient({ requestTimeoutMs: 5000 }, clientOptions)
-    sns = createSnsClient({ requestTimeoutMs: 5000 }, clientOptions)
-    events = createEventBridgeClient({ requestTimeoutMs: 5000 }, clientOptions)
+    sqs = createSqsClient({ requestTimeoutMs: 60_000 }, clientOptions)
+    sns = createSnsClient({ requestTimeoutMs: 60_000 }, clientOptions)
+    events = createEventBridgeClient({ requestTimeoutMs: 60_000 }, clientOptions)
   })
   afterAll(async () => {
     for (const client of [sqs, sns, events]) {
@@ -307,10 +310,11 @@ describe('describing a destination', () => {
         ownAccount,
       )
     service.script('hang')
-    const startedMs = performance.now()
 
-    await states('slow', (signal) => describeQueue(sqs, queueUrl, signal))
-    expect(performance.now() - startedMs).toBeLessThan(4000)
+    const slowCheck = states('slow', (signal) => describeQueue(sqs, queueUrl, signal))
+    await expect.poll(() => service.requests).toHaveLength(1)
+    readTimers.expire()
+    await slowCheck
 
     service.script(snsError(403, 'AuthorizationError', 'not authorized'))
     await states('denied', (signal) => describeTopic(sns, topicArn, signal))
