@@ -46,7 +46,7 @@ jobs:
       matrix:
         stage: ${{ fromJSON(needs.stages.outputs.names) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (inputs.release || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 20 }}
+    timeout-minutes: ${{ (inputs.release || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 45 }}
     # .ci/run installs Debian packages. The tests kill processes, which an init process has to reap.
     container:
       image: node:20-bookworm

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
 import { startMysql } from '../../../src/local/mysql/server.js'
 import type { CleanUp } from '../deploy-check/program.js'
-import { mutated, resolveTestProject, getTestTier, type Mutant } from './mutant.js'
+import { mutated, resolveTestProject, getTestFolder, type Mutant } from './mutant.js'
 
 const NOT_COPIED = new Set(['node_modules', 'dist', 'cdk.out', 'coverage', '.git'])
 
@@ -57,11 +57,11 @@ export interface Sandbox {
   readonly endSessions: () => Promise<void>
 }
 
-/** Other tiers run without `dist`. If one of their killers needs it, the baseline fails and the run stops. */
-const TIERS_WITH_BUILD: readonly string[] = ['e2e', 'infra', 'upgrade']
+/** Tests in other folders run without `dist`. If one of their killers needs it, the baseline fails and the run stops. */
+const FOLDERS_WITH_BUILD: readonly string[] = ['e2e', 'infra', 'upgrade']
 
 const getNeeds = (mutant: Mutant): Needs => ({
-  build: mutant.killers.some(({ file }) => TIERS_WITH_BUILD.includes(getTestTier(file))),
+  build: mutant.killers.some(({ file }) => FOLDERS_WITH_BUILD.includes(getTestFolder(file))),
   mysql: mutant.killers.some((killer) => resolveTestProject(mutant, killer).endsWith('mysql')),
 })
 
