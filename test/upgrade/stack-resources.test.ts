@@ -18,17 +18,26 @@ import { getWarningIds } from '../infra/synthesis.js'
 import { STATEFUL_RESOURCES } from '../rigs/releases/baseline/resources.js'
 import { buildRelease } from '../rigs/releases/build-release.js'
 import { createApp } from '../support/deployment/cdk-app.js'
+import { latestRelease, releasesToTest, schemaVersions, type ReleasedCommit } from './support/releases.js'
 
-/** 0.6.0 is the first release with `ConsumerQueue`. */
-const folder = await buildRelease('b98c5c7c')
-const load = (built: string) =>
-  createRequire(import.meta.url)(path.join(built, 'dist/esm/lib/index.js')) as typeof current
-const releases = {
-  '0.6.0': load(folder),
-  '0.7.0': load(await buildRelease('3fe67de8')),
-  '0.8.0': load(await buildRelease('ff4c3231')),
-  '0.9.0': load(await buildRelease('bb471230')),
+/** The first release with `ConsumerQueue`. */
+const RELEASE_0_6 = 'b98c5c7c'
+const RELEASE_0_7 = '3fe67de8'
+const RELEASE_0_8 = 'ff4c3231'
+const RELEASE_0_9 = 'bb471230'
+
+const listReleasesSince = (first: ReleasedCommit) =>
+  releasesToTest([RELEASE_0_6, RELEASE_0_7, RELEASE_0_9, latestRelease]).filter(
+    (commit) => schemaVersions[commit] >= schemaVersions[first],
+  )
+
+const releases: Record<string, typeof current> = {}
+for (const commit of listReleasesSince(RELEASE_0_6)) {
+  const entryPoint = path.join(await buildRelease(commit), 'dist/esm/lib/index.js')
+  releases[commit] = createRequire(import.meta.url)(entryPoint) as typeof current
 }
+
+const folder = await buildRelease(RELEASE_0_6)
 const readJson = (file: string): object => JSON.parse(readFileSync(path.join(folder, file), 'utf8')) as object
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
 const scratch = mkdtempSync(path.join(tmpdir(), 'outbox-stack-resources-'))
@@ -65,7 +74,7 @@ function createConsumerStack({ ConsumerQueue }: typeof current, app: App): Stack
 
 function createDestinationStack(release: typeof current, app: App): Stack {
   // Later releases also enable the lag alarm, which 0.6.0 doesn't support.
-  const alarm = release === releases['0.6.0'] ? {} : { lagThresholdSeconds: 600 }
+  const alarm = release === releases[RELEASE_0_6] ? {} : { lagThresholdSeconds: 600 }
   const destinations = {
     bus: { type: 'eventbridge', create: {} },
     queue: { type: 'sqs', create: {} },
@@ -190,7 +199,7 @@ it.each<[string, Customization, string[]]>([
     ['queueOutOfSight'],
   ],
 ])('upgrading a CDK app from 0.7.0 keeps its resources and %s', (_, customize, warnings) => {
-  const [before, after] = [createShopStack(releases['0.7.0'], customize), createShopStack(current, customize)]
+  const [before, after] = [createShopStack(releases[RELEASE_0_7]!, customize), createShopStack(current, customize)]
 
   expect(getResourceIdentities(after)).toMatchObject(getResourceIdentities(before))
   const listLogicalIds = (stack: Stack) =>
@@ -208,13 +217,17 @@ function findResources(stack: Stack, type: string): unknown {
   )
 }
 
-it.each(['0.8.0', '0.9.0'] as const)('upgrading a CDK app from %s keeps its resources without warnings', (version) => {
-  const customize: Customization = (stack, outbox) => outbox.addLagAlarm('bus', new Queue(stack, 'WithoutDeadLetters'))
-  const [before, after] = [createShopStack(releases[version], customize), createShopStack(current, customize)]
+it.each(listReleasesSince(RELEASE_0_8))(
+  'upgrading a CDK app from %s keeps its resources without warnings',
+  (commit) => {
+    const customize: Customization = (stack, outbox) =>
+      outbox.addLagAlarm('bus', new Queue(stack, 'WithoutDeadLetters'))
+    const [before, after] = [createShopStack(releases[commit]!, customize), createShopStack(current, customize)]
 
-  expect(getResourceIdentities(after)).toEqual(getResourceIdentities(before))
-  for (const type of ['AWS::CloudWatch::Alarm', 'AWS::SQS::QueuePolicy', 'AWS::Events::Rule']) {
-    expect(findResources(after, type)).toEqual(findResources(before, type))
-  }
-  expect(getWarningIds(after)).toEqual([])
-})
+    expect(getResourceIdentities(after)).toEqual(getResourceIdentities(before))
+    for (const type of ['AWS::CloudWatch::Alarm', 'AWS::SQS::QueuePolicy', 'AWS::Events::Rule']) {
+      expect(findResources(after, type)).toEqual(findResources(before, type))
+    }
+    expect(getWarningIds(after)).toEqual([])
+  },
+)
