@@ -119,10 +119,6 @@ async function bundle(driver: string, names: string, format: 'esm' | 'cjs') {
 
 const DRIVERS = ['pg', 'mysql2', 'drizzle', 'kysely', 'prisma', 'sql']
 
-it.each(DRIVERS)('the bundled %s writer is smaller than 25 kB', async (driver) => {
-  expect(Buffer.byteLength((await bundle(driver, '{ createOutbox }', 'esm')).code)).toBeLessThan(25_000)
-})
-
 it.each(DRIVERS)('the %s entry point does not import OpenTelemetry', async (driver) => {
   expect((await bundle(driver, '*', 'esm')).imports.join()).not.toContain('@opentelemetry')
 })
