@@ -1,4 +1,4 @@
-// Emits the type declarations of the package's entry points.
+// Emits the type declarations of the package's entry points using TypeScript 6's JavaScript API.
 import path from 'node:path'
 import ts from 'typescript'
 import { entryPoints, root } from './build.mjs'

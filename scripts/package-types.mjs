@@ -1,0 +1,71 @@
+// Emits the package's type declarations using TypeScript 7, which is several times faster than the JavaScript API.
+import { execFile } from 'node:child_process'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { entryPoints, root } from './build.mjs'
+
+const COMMENT = /^\s*\/\*\*[^]*?\*\//gm
+const RELATIVE_IMPORT = /(?:from |import |import\()['"](\.[^'"]*)\.js['"]/g
+
+const compiler = path.join(root, 'node_modules/typescript-7/bin/tsc')
+
+/** @param {string[]} args */
+const runCompiler = (...args) => promisify(execFile)(process.execPath, [compiler, ...args])
+
+/**
+ * Falls back to TypeScript 6 if TypeScript 7 can't start, because its binary is an optional dependency.
+ *
+ * @returns {Promise<Map<string, string>>} The declarations of the entry points and their imports, by source path.
+ */
+export async function emitPackageTypes() {
+  try {
+    await runCompiler('--version')
+  } catch {
+    const { emitDeclarations } = await import('./declarations.mjs')
+    return emitDeclarations()
+  }
+
+  await mkdir(path.join(root, 'dist'), { recursive: true })
+  const folder = await mkdtemp(path.join(root, 'dist/types-'))
+  try {
+    await compile(folder)
+
+    const texts = new Map()
+    const sources = new Set(Object.values(entryPoints))
+    for (const source of sources) {
+      const text = await readFile(path.join(folder, source.replace(/\.ts$/, '.d.ts')), 'utf8')
+      texts.set(source, text)
+      for (const [, name] of text.replaceAll(COMMENT, '').matchAll(RELATIVE_IMPORT)) {
+        sources.add(path.posix.join(path.posix.dirname(source), `${name}.ts`))
+      }
+    }
+    return texts
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+/** @param {string} folder The output folder. */
+async function compile(folder) {
+  const config = {
+    extends: path.join(root, 'tsconfig.source.json'),
+    include: [],
+    files: Object.values(entryPoints).map((source) => path.join(root, source)),
+    compilerOptions: {
+      noEmit: false,
+      noCheck: true,
+      incremental: false,
+      tsBuildInfoFile: null,
+      declaration: true,
+      emitDeclarationOnly: true,
+      rootDir: root,
+      outDir: folder,
+    },
+  }
+  await writeFile(path.join(folder, 'tsconfig.json'), JSON.stringify(config))
+
+  await runCompiler('-p', folder, '--checkers', '1').catch((cause) => {
+    throw new Error(cause.stdout || cause.message, { cause })
+  })
+}
