@@ -1,3 +1,5 @@
+import { strictEqual } from 'node:assert'
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { mutated, resolveTestProject, withTwin, type Killer } from '../rigs/mutants/mutant.js'
 import { isAssertion, readReport } from '../rigs/mutants/test-run.js'
@@ -54,6 +56,21 @@ describe('a mutation test run', () => {
 
     const broken = readReport(suite(test('failed', 'error: column "x" does not exist')), '/copy', '')
     expect(broken.failed.map(isAssertion)).toEqual([false])
+  })
+
+  it.each<[string, boolean, () => unknown]>([
+    ['fails an expectation', true, () => expect(1).toBe(2)],
+    ['fails a Node.js assertion', true, () => strictEqual(1, 2)],
+    ['returns false', true, () => false],
+    ['throws a SyntaxError', false, () => JSON.parse('{') as unknown],
+    ['gets a database error', false, () => Promise.reject(new Error('column "x" does not exist'))],
+  ])('counts a property that %s as a failed assertion: %s', async (_, expected, predicate) => {
+    const property = fc.asyncProperty(fc.nat(), async () => (await predicate()) !== false)
+
+    const message = await fc.assert(property, { includeErrorInReport: true }).then(String, String)
+
+    expect(message).toContain('Property failed after')
+    expect(isAssertion({ message })).toBe(expected)
   })
 
   it.each([

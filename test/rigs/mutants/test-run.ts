@@ -103,9 +103,20 @@ export function readReport(report: string | null, directory: string, output: str
   }
 }
 
-/** Returns whether an assertion failed. `rejects`, `resolves` and fast-check report failures as plain errors. */
+/** `rejects`, `resolves` and fast-check's predicates report failures as plain errors. */
+const ASSERTION_FAILURE =
+  /^(AssertionError|[Ee]rror: (promise (resolved|rejected) |expected |Property failed by returning false))/
+
+/** What fast-check prints before the error that a property threw. */
+const PROPERTY_REPORT = /^Error: Property failed after [^]*?\nShrunk \d+ time\(s\)\nGot /
+
+/** Returns whether a test failed because of an assertion, as opposed to a crash. */
 export const isAssertion = ({ message }: { readonly message: string }): boolean =>
-  /^(AssertionError|Error: promise (resolved|rejected) |Error: expected |Error: Property failed after )/.test(message)
+  ASSERTION_FAILURE.test(message.replace(PROPERTY_REPORT, ''))
+
+/** Returns the first line of the error that caused a test to fail. */
+export const formatCause = ({ message }: { readonly message: string }): string =>
+  message.replace(PROPERTY_REPORT, '').split('\n')[0] ?? ''
 
 /** Returns whether a test matches a killer. */
 export const isNamed = (killer: Killer, { file, test }: Killer): boolean =>
