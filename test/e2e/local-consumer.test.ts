@@ -26,7 +26,7 @@ const destinations = {
   billing: { type: 'sqs', create: { maxReceiveCount: 2, visibilityTimeoutSeconds: 0 } },
 } as const
 const config = { destinations, routes: [{ eventType: '*', to: 'bus' }], relay: longTimeouts }
-const { stack, clients, connect } = await startTestStack({ relays: 0, config })
+const { stack, connect } = await startTestStack({ relays: 0, config })
 const admin = await connect()
 const sqs = new SQS(sdkOptions(stack.description.endpoint))
 beforeEach(() => {
