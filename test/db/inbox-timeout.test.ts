@@ -198,7 +198,7 @@ describe('an inbox with a Lambda deadline', () => {
   })
 
   test("throws RecordLocked and never runs the handler if a first delivery's inbox record is locked", async () => {
-    const { context } = invocation()
+    const { context } = invocation({ graceMs: 1 })
     const release = await holdRecord('first')
     const handle = dataApi.sqsRecordHandler(dataApiInbox, { A: effect })
     await expect(handle(buildSqsMessage('first'), context)).rejects.toMatchObject({ code: 'RecordLocked' })
@@ -307,7 +307,7 @@ describe('an inbox with a Lambda deadline', () => {
 
     resumed.open()
     await expect(next).rejects.toThrow('ran out of time')
-    expect(await newInbox().handle('hidden', () => placeOrder(6, tx))).toMatchObject({ handled: true })
+    expect(await newInbox().handle('hidden', async () => placeOrder(6, tx))).toMatchObject({ handled: true })
     expect(await database.query('SELECT id FROM orders WHERE id IN (4, 5, 6)')).toEqual([
       { id: expect.toBeOneOf([6, '6']) as unknown },
     ])

@@ -121,7 +121,7 @@ describe.each([
       /^(connector|plugin|database|schema|snapshot|include|topic)\./.test(key),
     )
 
-    const engineConfig = isMysql
+    const engineConfig: Record<string, string> = isMysql
       ? {
           'database.include.list': 'shop',
           'database.server.id': String(table.length),

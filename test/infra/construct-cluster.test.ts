@@ -124,7 +124,7 @@ describe('OutboxRelay with a cluster in the same app', () => {
     ['a warning if a MySQL migration uses the Data API', {}, true],
     ['no Data API warning if a MySQL migration connects directly', { connection: 'direct-migration' }, false],
     ['no Data API warning if a MySQL schema is managed elsewhere', { schemaManagement: 'managed-elsewhere' }, false],
-  ])('emits %s', (_, changes, isWarned) => {
+  ] as const)('emits %s', (_, changes, isWarned) => {
     const stack = otherStack()
     createOutbox(stack, createCluster(stack, { engine: mysql('8.0.mysql_aurora.3.08.0') }), changes)
 

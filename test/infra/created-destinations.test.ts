@@ -214,9 +214,10 @@ describe('addDeadLetterAlarm with multiple stacks', () => {
 
   it("creates the alarm in the outbox's stack unless that would cause a dependency cycle", () => {
     const { app, stack, topic, outbox, subscribe } = createShop()
-    const [unrelated, busConsumer, topicConsumer, declared] = ['Unrelated', 'OfBus', 'OfTopic', 'Declared'].map(
-      (id) => new Stack(app, id),
-    )
+    const unrelated = new Stack(app, 'Unrelated')
+    const busConsumer = new Stack(app, 'OfBus')
+    const topicConsumer = new Stack(app, 'OfTopic')
+    const declared = new Stack(app, 'Declared')
     subscribe(busConsumer)
     topic.addSubscription(new SqsSubscription(new Queue(topicConsumer, 'Queue')))
     declared.addStackDependency(stack)
@@ -227,7 +228,7 @@ describe('addDeadLetterAlarm with multiple stacks', () => {
     const alarms = queues.map((queue) => outbox.addDeadLetterAlarm('bus', queue))
     outbox.addDestination('mail', new Queue(unrelated, 'Mail'))
 
-    expect(outbox.addDeadLetterAlarm('bus', queues[2])).toBe(alarms[2])
+    expect(outbox.addDeadLetterAlarm('bus', queues[2]!)).toBe(alarms[2])
     expect(alarms.map((alarm) => Stack.of(alarm).node.id)).toEqual([
       'OfBus',
       'Shop',
@@ -236,7 +237,7 @@ describe('addDeadLetterAlarm with multiple stacks', () => {
       'OfTopic',
       'Declared',
     ])
-    expect(alarms[1].node.path).toBe('Shop/Outbox/DeadLettersAlarm-bus')
+    expect(alarms[1]!.node.path).toBe('Shop/Outbox/DeadLettersAlarm-bus')
     Template.fromStack(busConsumer).resourcePropertiesCountIs('AWS::CloudWatch::Alarm', { Namespace: 'AWS/SQS' }, 2)
   })
 

@@ -195,7 +195,7 @@ async function runScenario(service: Client, scenario: Case) {
 function expectedOutcome(scenario: Case, pending: readonly Row[], added: readonly Row[]) {
   const allRows = [...pending, ...added]
   const outcomes = predictOutcomes(scenario, allRows)
-  const filterByOutcome = (outcome: RowOutcome, among = allRows): Row[] =>
+  const filterByOutcome = (outcome: RowOutcome, among: readonly Row[] = allRows): Row[] =>
     among.filter((row) => outcomes[allRows.indexOf(row)] === outcome)
   const getOrderingKey = (row: Row): string | null =>
     scenario.isOrdered && row.available_at !== 'future' ? row.k : null

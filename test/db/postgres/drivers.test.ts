@@ -163,7 +163,7 @@ describeDriver('postgres.js', server.db, postgresJsDriver(postgresJs), {
     ...buildDriverVariants(postgresJsOptions, (options) => postgresJsDriver(connectPostgresJs(options))),
     'a wrapper around unsafe': queryDriver(postgresJsDriver(postgresJs) as never, [], (tx) => ({
       query: (text, values) => (tx as unknown as postgres.TransactionSql).unsafe(text, values as string[]),
-    })),
+    })) as never,
   },
 })
 

@@ -8,7 +8,8 @@ import type { ActionFilter, ActionName } from '../../../src/store/shared/engine-
 import { delivered, failed, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('action_risks')
-const { write, claim, settle, act, query, executor, dialect } = rig
+const { write, claim, settle, act, query, dialect } = rig
+const executor = { ...rig.executor, begin: () => Promise.reject(new Error('a preview must not start a transaction')) }
 
 const routes = [
   { eventType: 'Both', to: ['a', 'b'] },

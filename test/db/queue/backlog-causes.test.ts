@@ -75,7 +75,8 @@ describe('the report of backlog causes', () => {
   test('prefers an event that a higher MaximumMessageSize would allow as the PayloadTooLarge example', async () => {
     const [, fixable] = await write('E', null, 3)
     await settle('a', await claim('a'), {
-      ...failed,
+      kind: 'failed',
+      charge: true,
       errorCode: 'PayloadTooLarge',
       error: 'takes 9 (the limit of SQS)',
     })

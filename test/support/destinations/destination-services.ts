@@ -69,6 +69,7 @@ export async function startDestinationServices({ name, endpoint }: Provider): Pr
       secretsmanager: upstream,
       sts: upstream,
       lambda: upstream,
+      scheduler: upstream,
     },
     faults,
   )

@@ -11,7 +11,7 @@ export interface TestServices extends Services {
   readonly snsClient: SNSClient
   readonly eventsClient: EventBridgeClient
   /** Function invocations by rules and clients, in order. Every function name exists except `nobody`. */
-  readonly invoked: readonly { readonly name: string; readonly event: unknown }[]
+  readonly invoked: { readonly name: string; readonly event: unknown }[]
   /** Creates a queue and returns its URL. */
   queue(name: string): Promise<string>
   /** Creates a bus and returns the URL of a queue that receives all its events. */

@@ -5,7 +5,9 @@ import { onTestFinished, vi } from 'vitest'
 export function captureHandlerLogs(): readonly unknown[] {
   const entries: unknown[] = []
   for (const level of ['info', 'warn', 'error'] as const) {
-    const spy = vi.spyOn(Logger.prototype, level).mockImplementation((entry) => void entries.push(entry))
+    const spy = vi
+      .spyOn(Logger.prototype, level)
+      .mockImplementation((...[entry]: unknown[]) => void entries.push(entry))
     onTestFinished(() => spy.mockRestore())
   }
   return entries

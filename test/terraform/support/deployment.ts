@@ -109,6 +109,7 @@ export function readEnvironment(
 
   const settings = parseSettings(Object.fromEntries(knownSettings), allVariables)
   // Terraform sorts object keys.
-  const names = key === 'monitor' ? { deployedDestinations: sorted(settings.deployedDestinations as string[]) } : {}
+  const names =
+    key === 'monitor' ? { deployedDestinations: sorted(settings.deployedDestinations as unknown as string[]) } : {}
   return { ...settings, ...names, ...Object.fromEntries(unreadVariables) }
 }

@@ -108,7 +108,7 @@ export async function pretendCreated(
       type,
       name,
       provider: `provider["${provider_name}"]`,
-      instances: [],
+      instances: [] as object[],
     }
     entry.instances.push({
       index_key: index,

@@ -124,7 +124,7 @@ it.each([undefined, '0197f3a2-5b1c-7d3e-8f00-000000000001'])(
     expect(event).toBeInstanceOf(Parsed)
     expect(event === value).toBe(replayId === undefined)
     expect(event.data).toEqual(data)
-    expect((event as Parsed).customer()).toEqual(data.customer)
+    expect((event as unknown as Parsed).customer()).toEqual(data.customer)
     // A typed handler receives a copy like this one.
     expect({ ...event }).toEqual({ specversion: '1.0', id, type, replayid: replayId })
   },

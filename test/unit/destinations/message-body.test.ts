@@ -62,7 +62,7 @@ describe('the binary format', () => {
     const context = {
       largeEvents: { read: () => Promise.resolve(null) },
       settings: { policy: { maxAttempts: 1, baseMs: 1, capMs: 1 } },
-      random: () => 0,
+      random: { next: () => 0, uuid: () => crypto.randomUUID() },
       telemetry: new RecordingTelemetry(),
     }
     const preparePayload = (bytes: number): Promise<unknown> => {

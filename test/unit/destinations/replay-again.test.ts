@@ -143,5 +143,5 @@ test.each([
     store: {},
   } as never)
 
-  expect(connection.publisher().prepare({ ...again, payload })).toMatchObject(expected)
+  expect(connection.publisher(undefined).prepare({ ...again, payload })).toMatchObject(expected)
 })
