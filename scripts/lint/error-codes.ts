@@ -25,6 +25,8 @@ const DEFINITIONS: readonly Definition[] = [
   { paths: DELIVERY_PATHS, pattern: /'(?<=\bcode: (?:[^,\n]+ [?:] )?')([A-Z]\w+)'/g },
   // A key in a table of advice: KafkaNoLeader: { kind: 'other', ... }
   { paths: /^src\/destinations\//, pattern: /^ +([A-Z]\w+): \{\s+kind:/gm },
+  // A code that SQL records: error_code = CASE WHEN p_paused THEN 'PausedByOperator' END
+  { paths: /^src\/store\/.*\.sql$/, pattern: /error_code = [^'\n]*'([A-Z]\w+)'/g },
 ]
 
 function listDocumentedCodes(sourceFile: string): readonly string[] {
@@ -42,12 +44,12 @@ function buildConstantDefinition(sources: readonly string[]): Definition {
     .flatMap((file) => find(read(file), /\bcode: ([A-Z_]+)\b/g))
     .map(({ text }) => text)
 
-  // Skip codes with digits because the webhook guide describes Webhook<status> once for all statuses.
-  return { paths: DELIVERY_PATHS, pattern: new RegExp(`const (?:${names.join('|')}) = '([A-Za-z]+)'`, 'g') }
+  // Skip codes that end in a digit because the webhook guide describes Webhook<status> once for all statuses.
+  return { paths: DELIVERY_PATHS, pattern: new RegExp(`const (?:${names.join('|')}) = '(\\w+[a-z])'`, 'g') }
 }
 
 function* errorCodesAreDocumented(): Iterable<Problem> {
-  const sources = files.filter((file) => file.endsWith('.ts'))
+  const sources = files.filter((file) => /\.(ts|sql)$/.test(file))
 
   for (const { paths, pattern } of [...DEFINITIONS, buildConstantDefinition(sources)]) {
     for (const file of sources.filter((source) => paths.test(source))) {
