@@ -1,7 +1,7 @@
 export type Alphabet = 'ascii' | 'four-byte'
 
 /** JSON that would change if reserialized: numeric precision, escapes, key order, duplicate keys and whitespace. */
-const FRAGILE_JSON = String.raw`{"n":9223372036854775807,"m":-9223372036854775808,"d":1.10,"b":1,"a":2,"a":3 , "nul":"\u0000","escaped":"\ufffe\uFFFF"`
+const FRAGILE_JSON = String.raw`{"n":9223372036854775807,"m":-9223372036854775808,"d":1.10,"b":1,"a":2,"a":3 , "nul":"\u0000","escaped":"\ufffe\uFFFF\ud800"`
 /** Unescaped U+FFFE and U+FFFF, which SQS and SNS reject. */
 const RAW = ',"raw":"\uFFFE\uFFFF"'
 
