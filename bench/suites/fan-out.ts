@@ -4,6 +4,7 @@ import { root } from '../../scripts/build.mjs'
 import { limitCpuTime } from '../support/cpu-share.js'
 import { CALL_MS, forkRelay, NEVER } from '../support/handlers.js'
 import { startMockQueues } from '../support/mock-queues.js'
+import { buildOrderPayload } from '../support/order-payload.js'
 import { withTools } from '../support/run.js'
 import { startBenchStack, type BenchStack } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
@@ -35,11 +36,17 @@ const BURSTS: readonly Load[] = [
 const BURST_SECONDS = 75
 
 /** Each backlog outlasts its run. Large events also fill the claims, as they would after an outage. */
-const BACKLOGS: readonly Load[] = [1, 10, 50].flatMap((queues) => [
-  { kB: 1, queues, events: 40_000 / queues, warmUp: 10_000 / queues },
-  { kB: 100, queues, events: 1000, warmUp: 300 / queues },
-  { kB: 900, queues, events: 150, warmUp: 50 / queues },
-])
+const BACKLOGS: readonly Load[] = [
+  ...[1, 10, 50].flatMap((queues) => [
+    { kB: 1, queues, events: 40_000 / queues, warmUp: 10_000 / queues },
+    { kB: 100, queues, events: 1000, warmUp: 300 / queues },
+    { kB: 900, queues, events: 150, warmUp: 50 / queues },
+  ]),
+  { kB: 4, queues: 1, events: 16_000, warmUp: 6000 },
+  { kB: 16, queues: 1, events: 6000, warmUp: 3000 },
+  // This is just below the size at which the relay reads and sends each event separately.
+  { kB: 47, queues: 1, events: 2000, warmUp: 1000 },
+]
 const BACKLOG_SECONDS = 20
 
 export const suite: Suite = async (context) => {
@@ -76,10 +83,7 @@ function measure({ stack, query }: BenchStack, load: Load, passSeconds: number):
     skips: false,
   }))
 
-  // Use many short fields because each quotation mark must be escaped in the Data API's response and in the request to
-  // SQS.
-  const item = JSON.stringify({ sku: 'A-1024', quantity: 2, note: 'x'.repeat(60) })
-  const payload = `[${Array.from({ length: (1000 * load.kB) / (item.length + 1) }, () => item).join(',')}]`
+  const payload = buildOrderPayload(1000 * load.kB)
   const write = (count: number): Promise<unknown> =>
     query(
       'INSERT INTO outbox.events (event_type, payload) SELECT type, $1 FROM generate_series(1, $2), unnest($3::text[]) AS type',
