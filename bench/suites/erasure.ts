@@ -6,7 +6,7 @@ import { openDatabase } from '../../src/db/open-database.js'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import type { Run } from '../../src/store/shared/writing-port.js'
+import type { ExecuteStatement } from '../../src/store/shared/writing-port.js'
 import {
   DESTINATION,
   engineTitles,
@@ -45,7 +45,7 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
 
   const database = openDatabase({ kind: 'direct', url })
   context.atEnd(() => database.close())
-  const run: Run = async (statement) => (await database.execute(statement)).rows
+  const run: ExecuteStatement = async (statement) => (await database.execute(statement)).rows
   const sessions = await Promise.all(Array.from({ length: WRITERS }, connect))
 
   const results: Result[] = []

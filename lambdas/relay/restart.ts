@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ConfigurationError, SchemaError, SqlError } from '../../src/core/model/errors.js'
-import { MAX_RESTARTS, RESTART_WINDOW_MS, isRing, ringEvent } from '../../src/core/model/invocation.js'
+import { MAX_RESTARTS, RESTART_WINDOW_MS, isDoorbellInvocation, ringEvent } from '../../src/core/model/invocation.js'
 import type { JobContext, JobRun } from '../../src/runtime/job.js'
 import type { Invoke } from '../invoke.js'
 
@@ -42,7 +42,7 @@ export function isWorthRestarting({
 
   // After a database error, restart a scheduled invocation once, which covers a failover. Don't restart doorbell
   // invocations because they all fail during an outage.
-  return errorType !== SqlError.name || !(requestPayload.restarted === true || isRing(requestPayload))
+  return errorType !== SqlError.name || !(requestPayload.restarted === true || isDoorbellInvocation(requestPayload))
 }
 
 /**
@@ -67,7 +67,7 @@ export async function restartRelay(
 
   // Remove the version qualifier because the role can only invoke the unqualified ARN.
   const functionArn = requestContext.functionArn.replace(/:\$LATEST$/, '')
-  await invoke(functionArn, { ...(isRing(requestPayload) && ringEvent), restarted: true }, deadline).then(
+  await invoke(functionArn, { ...(isDoorbellInvocation(requestPayload) && ringEvent), restarted: true }, deadline).then(
     () => telemetry.log('relay-restarted', fields),
     (error: unknown) => telemetry.log('invoke-failed', { target: 'relay', error: String(error) }),
   )

@@ -16,7 +16,7 @@ import * as onMysql2 from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import * as onSql from '../../src/client/drivers/sql.js'
 import { inboxStores } from '../../src/store/inbox-stores.js'
-import type { Run } from '../../src/store/shared/writing-port.js'
+import type { ExecuteStatement } from '../../src/store/shared/writing-port.js'
 import { startConsumerDatabase } from '../support/database/consumer-database.js'
 import { describeTimeout, gate, invocation, buildSqsMessage, sessionRunning } from './contracts/timeout-contract.js'
 
@@ -211,7 +211,7 @@ describe('an inbox with a Lambda deadline', () => {
   test("doesn't terminate a session that a pooler has reused for another transaction", async () => {
     const [store, consumer] = [inboxStores[engine], api.databaseAs(login.user)]
     const createRunner =
-      (tx: dataApi.DataApiTransaction): Run =>
+      (tx: dataApi.DataApiTransaction): ExecuteStatement =>
       async (statement) =>
         (await tx.execute(statement)).rows
 

@@ -2,7 +2,7 @@ import { checkSelector, type ErasureProgress, type ErasureSelector } from '../..
 import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { runErasureStep } from '../../store/erasure/erasure-sql.js'
-import type { Run } from '../../store/shared/writing-port.js'
+import type { ExecuteStatement } from '../../store/shared/writing-port.js'
 
 /** Options for `eraseEvents`. Specify exactly one of `ids`, `aggregateId`, `orderingKey` or `containing`. */
 export interface EraseOptions extends ErasureSelector {
@@ -37,7 +37,11 @@ export interface EraseOptions extends ErasureSelector {
  * Runs erasure steps until the erasure is complete or aborted. `run` must use a separate transaction for each
  * statement.
  */
-export async function runErasure(run: Run, engine: EngineName, options: EraseOptions): Promise<ErasureProgress> {
+export async function runErasure(
+  run: ExecuteStatement,
+  engine: EngineName,
+  options: EraseOptions,
+): Promise<ErasureProgress> {
   const { actor, reason, schema = 'outbox', signal, ...selector } = options
   checkSelector(selector)
   for (const [name, value] of Object.entries<unknown>({ actor, reason })) {

@@ -6,7 +6,7 @@ import { processWide } from './process-wide.js'
  */
 export const ringEvent = { doorbell: 'ring' } as const
 
-export function isRing(event: unknown): boolean {
+export function isDoorbellInvocation(event: unknown): boolean {
   return (event as Partial<typeof ringEvent> | null | undefined)?.doorbell === ringEvent.doorbell
 }
 

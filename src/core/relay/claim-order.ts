@@ -2,7 +2,7 @@
 import type { ClaimedEvent } from '../model/event.js'
 
 /** The ordered events for one key, or a single event without a key. */
-type Run = readonly ClaimedEvent[]
+type KeyGroup = readonly ClaimedEvent[]
 
 /**
  * Puts the most promising probes first because the lease might expire before a slow destination receives them all. The
@@ -13,21 +13,21 @@ type Run = readonly ClaimedEvent[]
  */
 export function inProbeOrder(events: readonly ClaimedEvent[]): readonly ClaimedEvent[] {
   const newestOfType = new Set(new Map(events.map((event) => [event.eventType, event])).values())
-  const getRank = (run: Run): number => (run.some((event) => newestOfType.has(event)) ? 0 : 1)
-  return newestRunsFirst(events)
+  const getRank = (group: KeyGroup): number => (group.some((event) => newestOfType.has(event)) ? 0 : 1)
+  return groupByKeyNewestFirst(events)
     .sort((a, b) => getRank(a) - getRank(b))
     .flat()
 }
 
 /** Reverses the order of the keys and keeps the order within each key. */
 export function newestFirst(events: readonly ClaimedEvent[]): readonly ClaimedEvent[] {
-  return newestRunsFirst(events).flat()
+  return groupByKeyNewestFirst(events).flat()
 }
 
-function newestRunsFirst(events: readonly ClaimedEvent[]): Run[] {
-  const runs = new Map(events.map((event) => [event.orderingKey ?? event, [] as ClaimedEvent[]]))
+function groupByKeyNewestFirst(events: readonly ClaimedEvent[]): KeyGroup[] {
+  const groups = new Map(events.map((event) => [event.orderingKey ?? event, [] as ClaimedEvent[]]))
   for (const event of events) {
-    runs.get(event.orderingKey ?? event)?.push(event)
+    groups.get(event.orderingKey ?? event)?.push(event)
   }
-  return [...runs.values()].reverse()
+  return [...groups.values()].reverse()
 }

@@ -58,7 +58,7 @@ const SETUP_ADVICE: readonly (readonly [RegExp, string])[] = [
 export function classifyConnectFailure(error: unknown, target: Target): Failure {
   // The credentials could not be read, or the handle is closed.
   if (error instanceof SqlError) {
-    return { error, pace: error.kind === 'permanent' ? 'never' : 'briefly' }
+    return { error, strategy: error.kind === 'permanent' ? 'never' : 'briefly' }
   }
   if (error instanceof OutboxError) {
     throw error
@@ -72,7 +72,7 @@ export function classifyConnectFailure(error: unknown, target: Target): Failure 
   // Include the codes only in the message because callers would interpret them as a missing outbox or role.
   const failWithoutCodes = (advice: string): Failure => ({
     error: new SqlError('permanent', fail(['permanent', 'never'], advice).error.message, { errorName: name }),
-    pace: 'never',
+    strategy: 'never',
   })
 
   const setupAdvice = SETUP_ADVICE.find(([pattern]) => pattern.test(`${name} ${message}`))?.[1]
@@ -120,7 +120,7 @@ export function classifyConnectFailure(error: unknown, target: Target): Failure 
 /** Classifies the failure of a statement that was sent. */
 export function classifyStatementFailure(error: unknown, { url, credentials }: Target): Failure {
   if (error instanceof SqlError) {
-    return { error, pace: 'never' }
+    return { error, strategy: 'never' }
   }
 
   const details = getErrorDetails(error)
@@ -188,12 +188,16 @@ function getErrorDetails(error: unknown): ErrorDetails {
 }
 
 /** The driver's error is not attached as the cause, because it may hold the statement's values. */
-function createFailure([kind, pace]: Classification, { name, message, codes }: ErrorDetails, advice?: string): Failure {
+function createFailure(
+  [kind, strategy]: Classification,
+  { name, message, codes }: ErrorDetails,
+  advice?: string,
+): Failure {
   return {
     error: new SqlError(kind, formatFailureMessage(name, codes.sqlState, message, advice), {
       errorName: name,
       ...codes,
     }),
-    pace,
+    strategy,
   }
 }

@@ -30,11 +30,11 @@ export const transientFailures: readonly SqlFailureKind[] = [...failuresWithoutE
  * - `briefly` retries a few times, for errors that are usually permanent but also occur during secret rotation.
  * - `never` doesn't retry.
  */
-export type Pace = 'resuming' | 'backoff' | 'briefly' | 'never'
+export type RetryStrategy = 'resuming' | 'backoff' | 'briefly' | 'never'
 
 export interface Failure {
   readonly error: SqlError
-  readonly pace: Pace
+  readonly strategy: RetryStrategy
 }
 
 export interface RetryOptions {
@@ -80,19 +80,19 @@ export async function callWithRetries<Result>(
     try {
       return { answer: await withinDeadline(call, options), repeated }
     } catch (thrown) {
-      const { error, pace } = classify(thrown)
-      const waitMs = computeDelayMs(pace, pace === 'briefly' ? ++briefFailures : attempt, random)
+      const { error, strategy } = classify(thrown)
+      const waitMs = computeDelayMs(strategy, strategy === 'briefly' ? ++briefFailures : attempt, random)
       const shouldRetry =
-        (retryOn.includes(error.kind) || pace === 'briefly') &&
-        pace !== 'never' &&
-        (pace !== 'briefly' || briefFailures < brieflyAttempts) &&
+        (retryOn.includes(error.kind) || strategy === 'briefly') &&
+        strategy !== 'never' &&
+        (strategy !== 'briefly' || briefFailures < brieflyAttempts) &&
         waitMs < deadline.remainingMs()
       if (!shouldRetry) {
         throw repeated ? asAmbiguous(error) : error
       }
 
       // Waiting for a paused cluster to resume is expected, so don't report it as a stall.
-      if (pace !== 'resuming' && clock.nowMs() - startedMs >= stalledAfterFailingMs) {
+      if (strategy !== 'resuming' && clock.nowMs() - startedMs >= stalledAfterFailingMs) {
         options.onStall?.(error.message)
       }
       repeated ||= error.kind === 'ambiguous'
@@ -108,9 +108,9 @@ export function createDeadlineError(): SqlError {
 }
 
 /** Returns the delay before the next attempt, jittered to between 50% and 100%. */
-function computeDelayMs(pace: Pace, attempt: number, random: Random): number {
+function computeDelayMs(strategy: RetryStrategy, attempt: number, random: Random): number {
   const jitter = 0.5 + random.next() / 2
-  switch (pace) {
+  switch (strategy) {
     case 'resuming':
       return resumingStepMs * 2 * jitter
     case 'briefly':

@@ -1,5 +1,5 @@
 import type { SqlFailureKind } from '../../core/model/errors.js'
-import type { Pace } from './retry.js'
+import type { RetryStrategy } from './retry.js'
 
 /** The server identifies an error by these codes. Only MySQL has error numbers. */
 export interface ServerErrorCodes {
@@ -7,7 +7,7 @@ export interface ServerErrorCodes {
   readonly errorNumber: number | undefined
 }
 
-export type Classification = readonly [SqlFailureKind, Pace]
+export type Classification = readonly [SqlFailureKind, RetryStrategy]
 
 /** These SQLSTATEs take precedence over their class. */
 const kindByState: Readonly<Record<string, SqlFailureKind>> = {

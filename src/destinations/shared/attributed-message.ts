@@ -23,7 +23,7 @@ export interface AttributedMessage {
 export interface AttributedMessageOptions {
   readonly service: 'SQS' | 'SNS'
   /** How error messages refer to the destination. */
-  readonly taker: 'the queue' | 'the topic'
+  readonly targetLabel: 'the queue' | 'the topic'
   readonly format: MessageFormat | undefined
   readonly headers: HeaderMapping | undefined
   readonly source: string
@@ -33,7 +33,7 @@ export interface AttributedMessageOptions {
 /** Encodes an event as a body and attributes, or returns the reason it can't be sent. */
 export function encodeAttributedMessage(
   event: OutboundEvent,
-  { service, taker, format, headers, source, limit }: AttributedMessageOptions,
+  { service, targetLabel, format, headers, source, limit }: AttributedMessageOptions,
 ): (AttributedMessage & { readonly ok: true }) | EncodingFailure {
   if (OUTSIDE_XML.test(event.eventType)) {
     return {
@@ -67,7 +67,7 @@ export function encodeAttributedMessage(
 
   const bytes = Buffer.byteLength(text) + countAttributeBytes(attributes)
   if (bytes > limit.bytes) {
-    return createTooLargeFailure(bytes, limit, taker)
+    return createTooLargeFailure(bytes, limit, targetLabel)
   }
   return { ok: true, text, attributes, bytes, droppedHeaders, traceHeader: encoded.header(TRACE_HEADER) }
 }

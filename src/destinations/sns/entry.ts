@@ -18,7 +18,7 @@ export function encodeEntry(
 ): Preparation<SnsEntry> {
   const message = encodeAttributedMessage(event, {
     service: 'SNS',
-    taker: 'the topic',
+    targetLabel: 'the topic',
     format: destination.format,
     headers: destination.headers,
     source,

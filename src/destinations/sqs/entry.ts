@@ -19,7 +19,7 @@ export function encodeEntry(
 ): Preparation<SqsEntry> {
   const message = encodeAttributedMessage(event, {
     service: 'SQS',
-    taker: 'the queue',
+    targetLabel: 'the queue',
     format: destination.format,
     headers: destination.headers,
     source,

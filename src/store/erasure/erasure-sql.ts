@@ -3,7 +3,7 @@ import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.
 import type { EngineName } from '../shared/engine-name.js'
 import { single, text } from '../shared/row.js'
 import { requireSchema } from '../shared/schema-name.js'
-import type { Run } from '../shared/writing-port.js'
+import type { ExecuteStatement } from '../shared/writing-port.js'
 
 /** An erasure request. All steps share `request`, a newly generated UUID, and each step is safe to retry. */
 export interface Erasure {
@@ -15,7 +15,7 @@ export interface Erasure {
 
 /** Runs the next erasure step (see erase.sql). `run` must execute each statement in a separate transaction. */
 export async function runErasureStep(
-  run: Run,
+  run: ExecuteStatement,
   engine: EngineName,
   schema: string,
   erasure: Erasure,

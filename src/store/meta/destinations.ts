@@ -33,14 +33,14 @@ export async function readDestinations(
 }
 
 /** What relays recorded about how fast a destination accepts events. */
-export interface DestinationPace {
+export interface DestinationCapacity {
   readonly destination: string
   readonly maxPerSecond: number | null
   /** True while relays are backing off from a destination that's reachable but rejected all recent requests. */
   readonly rejectsAll: boolean
 }
 
-export async function readPaces(executor: SqlExecutor, schema: string): Promise<readonly DestinationPace[]> {
+export async function readPaces(executor: SqlExecutor, schema: string): Promise<readonly DestinationCapacity[]> {
   const { quoted, dialect } = await resolveEngine(executor)
   const sql = `SELECT d.name, d.max_per_second, ${dialect.rejectsAll(schema, 'd')} AS rejects_all
     FROM ${quoted(schema)}.destinations d

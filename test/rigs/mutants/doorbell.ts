@@ -27,8 +27,8 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     name: 'let-a-woken-relay-stay',
     breaks: 'each ring starts a relay that runs for a minute',
     file: 'lambdas/relay/index.ts',
-    find: 'drain: isRing(event)',
-    replace: 'drain: isRing(event) && false',
+    find: 'drain: isDoorbellInvocation(event)',
+    replace: 'drain: isDoorbellInvocation(event) && false',
     killers: [{ file: 'test/e2e/local-stack.test.ts', test: 'the invoked relay exits' }],
   },
 ]

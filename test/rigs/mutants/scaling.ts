@@ -16,7 +16,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
   {
     name: 'scale-out-under-throttling',
     breaks: 'helpers add to the load of a destination that throttles',
-    file: 'src/core/relay/load-watch.ts',
+    file: 'src/core/relay/backlog-detector.ts',
     find: 'outcomes.all * MAX_RETRIED_SHARE',
     replace: 'Infinity',
     killers: [{ file: scaleOutTests, test: 'the relay does not try' }],
@@ -24,7 +24,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
   {
     name: 'scale-out-for-one-key',
     breaks: 'helpers start for a key that only one relay can hold',
-    file: 'src/core/relay/load-watch.ts',
+    file: 'src/core/relay/backlog-detector.ts',
     find: 'recentKeys.size >= MANY_KEYS',
     replace: 'true',
     killers: [{ file: scaleOutTests, test: 'the relay does not try' }],

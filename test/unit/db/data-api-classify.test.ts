@@ -14,7 +14,7 @@ const createError = (name: string, message = '', status: number | null = 400, pr
 
 const classify = (error: unknown): string => {
   const failure = classifyFailure(error, target)
-  return `${failure.error.kind}, ${failure.pace}`
+  return `${failure.error.kind}, ${failure.strategy}`
 }
 
 describe('classifying a Data API error by its name', () => {
@@ -190,7 +190,7 @@ describe('classifying a Data API error by its database error code', () => {
   ])('SQLSTATE %s gets the failure kind and retry mode "%s"', (state, expected) => {
     const failure = classifyFailure(createError('DatabaseErrorException', `ERROR: said so; SQLState: ${state}`), target)
 
-    expect(`${failure.error.kind}, ${failure.pace}`).toBe(expected)
+    expect(`${failure.error.kind}, ${failure.strategy}`).toBe(expected)
     expect(failure.error.sqlState).toBe(state)
   })
 
@@ -381,8 +381,8 @@ describe('Data API error messages', () => {
 test('a statement that MySQL cannot prepare fails without a retry and explains how to migrate', () => {
   const message =
     'This command is not supported in the prepared statement protocol yet; Error code: 1295; SQLState: HY000'
-  const { error, pace } = classifyFailure(createError('DatabaseErrorException', message), target)
+  const { error, strategy } = classifyFailure(createError('DatabaseErrorException', message), target)
 
-  expect(pace).toBe('never')
+  expect(strategy).toBe('never')
   expect(error.message).toMatch(/outbox migrate --print.+direct connection/)
 })

@@ -44,13 +44,13 @@ it.each([
   ['the database system is starting up', undefined, '57P03', 'not-executed', 'backoff'],
 ])(
   'a database login is retried only if its error can be temporary ("%s")',
-  (message, errorNumber, sqlState, kind, pace) => {
+  (message, errorNumber, sqlState, kind, strategy) => {
     const url = parseDatabaseUrl('mysql://localhost/shop')
     const target = { url, credentials: createCredentials(url, 'secret') }
 
     expect(classifyConnectFailure(new ServerError(message, { errorNumber, sqlState }), target)).toMatchObject({
       error: { kind },
-      pace,
+      strategy,
     })
   },
 )

@@ -14,7 +14,7 @@ function start(call: (signal: AbortSignal) => Promise<unknown>, jitter = 0) {
     deadline: deadlineAfter(clock, 60_000),
     retryOn: transientFailures,
     attemptTimeoutMs: 45_000,
-    classify: (error) => ({ error: error as SqlError, pace: 'backoff' }),
+    classify: (error) => ({ error: error as SqlError, strategy: 'backoff' }),
     onStall: createStallLogger(
       { log: (_, fields) => void logs.push({ atMs: clock.nowMs(), reason: fields?.['reason'] }) },
       clock,

@@ -29,7 +29,7 @@ const RECENT_OUTCOMES = 2000
  * Detects backlogs that more relays could reduce by observing claims and settlements, without extra database calls.
  * Destinations that are down or paused don't count because their claims are empty.
  */
-export class LoadWatch {
+export class BacklogDetector {
   /** When each destination's backlog was first and last observed. */
   readonly #backlogs = new Map<string, { readonly firstMs: number; readonly latestMs: number }>()
   /** Accumulates keys across consecutive full claims because claims for a slow destination are small. */
