@@ -1,30 +1,43 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { adviseOnError } from '../../destinations/kinds.js'
 import { isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
+import type { ActionCounts } from '../../store/actions/action-counts.js'
+import type { QueuedEvents } from '../../store/actions/actions.js'
+import { readOperatorPauses } from '../../store/actions/pause.js'
 import { readQueuedTraits } from '../../store/actions/queued-traits.js'
 import { describeAction, type EventIntent } from './catalogue.js'
+import { findReplayAgainRisk } from './replay-again-risk.js'
+import { joinRisks } from './risks.js'
 
 /** Returns the harm that a previewed action can do, or null if it's safe for the events that it selects. */
 export async function findPreviewRisk(
   executor: SqlExecutor,
   schema: string,
   intent: EventIntent,
-  { events, keys = 0 }: { readonly events: number; readonly keys?: number },
+  counts: ActionCounts & { readonly keys?: number },
+  queued: readonly QueuedEvents[],
 ): Promise<string | null> {
+  const { events, keys = 0 } = counts
   if (events === 0) {
     return null
   }
 
   const traits = await readQueuedTraits(executor, schema, intent)
-  return describeAction(intent).findRisk({
+  // Older schemas can't list pauses, which only results in unnecessary advice.
+  const pauses = intent.action === 'reroute' ? await readOperatorPauses(executor, schema).catch(() => []) : []
+
+  const risk = describeAction(intent).findRisk({
     filter: intent.filter,
     events,
     hasOrderingKeys: keys > 0,
+    hasPending: queued.some(({ pending }) => pending > 0),
     hasSkipped: traits.some(({ isSkipped }) => isSkipped),
     hasScheduled: traits.some(({ isScheduled }) => isScheduled),
     hasThrottled: traits.some(({ retryErrorCode }) => isThrottlingError(retryErrorCode)),
     hasDeliveredToTarget: traits.some(({ isDeliveredToTarget }) => isDeliveredToTarget),
+    isTargetPaused: pauses.some(({ destination }) => destination === intent.filter.to),
   })
+  return joinRisks(risk, await findReplayAgainRisk(executor, schema, intent.filter, counts))
 }
 
 function isThrottlingError(code: string | null): boolean {

@@ -6,12 +6,15 @@ export interface Selection {
   readonly filter: ActionFilter
   readonly events: number
   readonly hasOrderingKeys: boolean
+  /** Whether the filter matches any queued events that haven't failed. */
+  readonly hasPending: boolean
   /** Whether any failed events have stopped blocking their ordering keys because they were skipped or released. */
   readonly hasSkipped: boolean
   readonly hasScheduled: boolean
   readonly hasThrottled: boolean
   /** Whether the target of a reroute has already received any of the events. */
   readonly hasDeliveredToTarget: boolean
+  readonly isTargetPaused: boolean
 }
 
 /** Matches the size at which the console starts offering a rate limit. */
@@ -19,10 +22,6 @@ const LARGE_REPLAY_EVENTS = 1000
 
 export const SKIPPED_RETRY_RISK =
   'skipped or released events arrive after newer events with the same key. Retry them only if consumers can handle that'
-
-export const REROUTE_ORDER_RISK =
-  'rerouted events arrive after any newer events with the same key that the target has received. ' +
-  'To limit this, pause the target until all events are moved'
 
 export const LATE_RECOVERY_RISK = 'the recovered events arrive after any newer events with the same key'
 
@@ -55,18 +54,24 @@ export function findSendRisk(selection: Selection): string | null {
   )
 }
 
+export function describeRerouteOrderRisk({ isTargetPaused }: Pick<Selection, 'isTargetPaused'>): string {
+  const risk = 'rerouted events arrive after any newer events with the same key that the target has received'
+  return isTargetPaused ? risk : `${risk}. To limit this, pause the target until all events are moved`
+}
+
 export function findRerouteRisk({
   filter,
   hasOrderingKeys,
   hasSkipped,
   hasDeliveredToTarget,
+  isTargetPaused,
 }: Selection): string | null {
   // These fields select either all of a key's events at a destination or none of them.
   const { destination: _destination, orderingKey: _orderingKey, to: _to, ...otherFields } = filter
   const canSplitKeys = Object.values(otherFields).some((value) => value !== undefined)
   const orderRisk = canSplitKeys
     ? 'rerouted events can overtake events with the same key that this filter leaves behind, or arrive after newer ones'
-    : REROUTE_ORDER_RISK
+    : describeRerouteOrderRisk({ isTargetPaused })
 
   return joinRisks(
     (hasOrderingKeys || hasSkipped) && orderRisk,
@@ -75,11 +80,18 @@ export function findRerouteRisk({
   )
 }
 
-export function findDiscardRisk({ filter: { errorCode, status, ids } }: Selection): string | null {
-  if (errorCode === undefined || status === 'failed' || ids !== undefined) {
+export function findDiscardRisk({ filter: { errorCode, status, ids }, hasPending }: Selection): string | null {
+  if (!hasPending || ids !== undefined) {
     return null
   }
-  return 'this filter also matches healthy events that hit the error once. List the events and discard the bad ones by ID'
+  if (errorCode !== undefined) {
+    return 'this filter also matches healthy events that hit the error once. List the events and discard the bad ones by ID'
+  }
+
+  // An operator who selects pending or scheduled events knows that they haven't failed.
+  return status === undefined
+    ? 'this includes events that have not failed and may be healthy. To keep them, filter by the failed status or by ID'
+    : null
 }
 
 export function findReplayRisk({ filter, events, hasOrderingKeys }: Selection): string | null {

@@ -1,6 +1,7 @@
+import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import type { EventIntent } from '../../../src/operations/actions/catalogue.js'
-import { executeOrPreview } from '../../../src/operations/actions/execute.js'
+import { executeOrPreview, executePause } from '../../../src/operations/actions/execute.js'
 import { runRetry } from '../../../src/operations/actions/retry.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
@@ -28,7 +29,28 @@ async function reject(errorCode: string): Promise<void> {
   await query(`UPDATE outbox.queue SET last_error_code = '${errorCode}'`)
 }
 
+async function deliverBesideDebezium(): Promise<void> {
+  await attempt('E', null, delivered)
+  await query(`UPDATE outbox.destinations SET target = 'debezium:orders' WHERE name = 'b'`)
+}
+
+async function deliverWithRelay(version: string): Promise<void> {
+  await attempt('E', null, delivered)
+  await rig.store.recordPass({ id: version, kind: 'relay', totals: null })
+  await rig.store.recordPass({ id: version, kind: 'relay', totals: {} })
+  await query(`UPDATE outbox.passes SET version = '${version}'`)
+}
+
 const setups = {
+  'a healthy event behind a failure': () => attempt('E', 'k', failed).then(() => write('E', 'k')),
+  'a failure while destination b is paused': async () => {
+    await attempt('E', 'k', failed)
+    const audit = { actor: 'test', reason: 'test', request: randomUUID() }
+    await executePause(executor, 'outbox', { action: 'pause', destination: 'b', ...audit })
+  },
+  'a delivered event if destination b is Debezium': deliverBesideDebezium,
+  'an event that 0.8.0 delivered': () => deliverWithRelay('0.8.0'),
+  'an event that 0.10.0 delivered': () => deliverWithRelay('0.10.0'),
   'a blocking failure': () => attempt('E', 'k', failed),
   'a failed event without a key': () => attempt('Skipped', null, failed),
   'a skipped event': () => attempt('Skipped', 'k', failed),
@@ -73,8 +95,17 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['reroute', 'a blocking failure', { destination: 'a', to: 'b' }, /after any newer events.*pause the target/],
   ['reroute', 'a skipped event', { eventType: 'Skipped', to: 'b' }, /overtake/],
   ['reroute', 'a failed event that destination b received', { to: 'b' }, /^the target has already received/],
+  ['reroute', 'a failure while destination b is paused', { to: 'b' }, /that the target has received$/],
+  ['reroute', 'a failure while destination b is paused', { to: 'c' }, /pause the target/],
   ['release', 'a blocking failure', {}, /out of order/],
   ['discard', 'a rejected event', { errorCode: 'InternalError' }, /healthy events/],
+  ['discard', 'a healthy event behind a failure', {}, /have not failed/],
+  ['discard', 'a healthy event behind a failure', { orderingKey: 'k' }, /have not failed/],
+  ['discard', 'a scheduled event', { eventType: 'E' }, /have not failed/],
+  ['replay', 'a delivered event if destination b is Debezium', { again: true, to: 'b' }, /Debezium.*fail/],
+  ['replay', 'a delivered event if destination b is Debezium', { again: true }, /already received it$/],
+  ['replay', 'an event that 0.8.0 delivered', { again: true }, /relay is older than 0\.9\.0/],
+  ['replay', 'an event that 0.10.0 delivered', { again: true }, /already received it$/],
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
   ['replay', 'a delivered event without a key', { again: true }, /^all consumers.*twice/],
   ['replay', 'a discarded event', { status: 'discarded' }, /after any newer events with the same key$/],
@@ -89,6 +120,9 @@ test.each<[ActionName | 'retry', Setup, ActionFilter]>([
   ['send', 'a rejected event', {}],
   ['reroute', 'a failed event that destination b received', { to: 'c' }],
   ['discard', 'a blocking failure', { errorCode: 'X', status: 'failed' }],
+  ['discard', 'a healthy event behind a failure', { errorCode: 'X' }],
+  ['discard', 'a healthy event behind a failure', { status: 'pending' }],
+  ['discard', 'a blocking failure', {}],
   ['acknowledge', 'a blocking failure', {}],
   ['replay', 'a discarded event without a key', { status: 'discarded' }],
 ])('a dry run of outbox %s shows no risk warning for %s with the filter %j', async (action, setup, filter) => {

@@ -51,7 +51,7 @@ function finding(cause: Diagnostic['cause'], fields: object = {}, target = QUEUE
 
 function findRisk({ diagnostic, target, cause }: Problem): string | null {
   const destinations = ['orders', 'bus'].map((destination) => ({ destination, target, configured: true }))
-  const state = { destinations, causes: [cause] }
+  const state = { destinations, causes: [cause], pauses: [{ destination: 'paused' }] }
   return findDiagnosticRisk(diagnostic, state as unknown as DeliveryState)
 }
 
@@ -65,6 +65,11 @@ describe('the advice in outbox status', () => {
     ['a hot key', finding('backlog-growing', hotKey), /overtake the backlog.*only for new entities/],
     ['a database-bound backlog', finding('backlog-late', { bottleneck: { kind: 'database' } }), /add load/],
     ['a misspelled destination', misspelled, /after any newer events.*pause the target/],
+    [
+      'a misspelling of a paused destination',
+      finding('destination-not-configured', { actions: [{ action: 'reroute', filter: { to: 'paused' } }] }),
+      /that the target has received$/,
+    ],
     ['lost events', finding('events-lost'), /after any newer events/],
     ['refused rows', finding('rows-refused'), /after any newer events/],
     ['invalid events', rejection(invalid), /replacement arrives after.*destination column/],
