@@ -26,7 +26,12 @@ export function formatDestinations(state: DeliveryState, checks: readonly Check[
     }
   }
 
-  return destinations.flatMap((row) => {
+  // A list can span several screens, so start with the destinations that need attention.
+  const hasProblem = (row: Backlog): boolean =>
+    row.failed > 0 || describeDestinationState(row, state, checks).tone !== 'delivered'
+  const sortedRows = destinations.toSorted((a, b) => Number(hasProblem(b)) - Number(hasProblem(a)))
+
+  return sortedRows.flatMap((row) => {
     const heading = printable(`${nameColumn.value(row)}: ${stateColumn.value(row)}`)
     const details = metricColumns
       .filter((column) => isWorthShowing(column, row))

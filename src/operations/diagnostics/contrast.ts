@@ -1,6 +1,6 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import type { Cause } from '../../store/monitor/causes.js'
-import { type EventTraits, sampleAccepted, sampleRejected } from '../../store/monitor/samples.js'
+import { type EventTraits, hasAcceptedSince, sampleAccepted, sampleRejected } from '../../store/monitor/samples.js'
 import { findSharedTraits, type SharedTraits } from './shared-traits.js'
 
 /** A property that all rejected events have. */
@@ -22,9 +22,11 @@ export interface Contrast {
   readonly traits: readonly Trait[]
   /** The number of accepted events that have all of these traits too. */
   readonly alike: number
+  /** Set if the destination accepted nothing during the incident, but has accepted events since. */
+  readonly mayHaveRecovered?: true
 }
 
-/** Only the largest incidents are compared because each comparison runs two queries for up to 200 events each. */
+/** Only the largest incidents are compared because each comparison reads up to 400 events. */
 const MAX_CONTRASTS = 5
 /** Traits are distinguishing if at most this fraction of accepted events has all of them. */
 const RARE_SHARE = 0.1
@@ -61,10 +63,22 @@ export async function readContrasts(
     const untilMs = lastTriedMs + (incident.some(({ failed }) => failed) ? AFTER_FAILURE_MS : 0)
     const accepted = await sampleAccepted(executor, schema, { destination, fromMs, untilMs })
 
+    const endedMs = Math.max(fromMs, lastTriedMs) + IN_FLIGHT_MS
+    const mayHaveRecovered =
+      accepted.length === 0 && (await hasAcceptedSince(executor, schema, { destination, fromMs: endedMs }))
+
     const lastAcceptedMs = accepted.length === 0 ? null : Math.max(...accepted.map(({ acceptedMs }) => acceptedMs))
     const isInterleaved = rejected.some(({ triedMs }) => (triedMs ?? Infinity) + IN_FLIGHT_MS < (lastAcceptedMs ?? 0))
     const distinction = findDistinguishingTraits(findCommonTraits(findSharedTraits(incident), rejected), accepted)
-    contrasts.push({ destination, errorCode, accepted: accepted.length, lastAcceptedMs, isInterleaved, ...distinction })
+    contrasts.push({
+      destination,
+      errorCode,
+      accepted: accepted.length,
+      lastAcceptedMs,
+      isInterleaved,
+      ...distinction,
+      ...(mayHaveRecovered && { mayHaveRecovered }),
+    })
   }
   return contrasts
 }

@@ -81,7 +81,10 @@ export function explainRetrying(
   // Qualify the advice because the problem may be over. In a large backlog, events keep their last error until they're
   // retried.
   const mightBeResolved = error.kind === 'other' && diagnostic.actions[0]?.action === 'send'
-  return { evidence, advice: mightBeResolved ? `unless the error was temporary, ${advice}` : advice }
+  return {
+    evidence,
+    advice: mightBeResolved && !mayBeFixed(diagnostic) ? `unless the error was temporary, ${advice}` : advice,
+  }
 }
 
 export function explainFailed(
@@ -125,7 +128,15 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, summary: str
   ]
 
   const fix = error.advice ?? (acceptsOthers ? fixesIfOthersAccepted : fixes)[error.kind]
-  return { evidence, advice: slots?.advice ?? appendNextStep(fix, diagnostic) }
+  const qualifiedFix = mayBeFixed(diagnostic) ? `if the problem is not fixed yet, ${fix}` : fix
+  return { evidence, advice: slots?.advice ?? appendNextStep(qualifiedFix, diagnostic) }
+}
+
+/** Later deliveries suggest a recovery, unless the errors were caused by throttling or by the events themselves. */
+function mayBeFixed(diagnostic: Diagnostic & RejectedEvents): boolean {
+  const { error, acceptsOthers, contrast } = diagnostic
+  const isCausedByEvents = acceptsOthers || (diagnostic.cause === 'events-failed' && diagnostic.unsendable)
+  return contrast?.mayHaveRecovered === true && error.kind !== 'throttling' && !isCausedByEvents
 }
 
 function appendNextStep(fix: string, { actions: [first] }: Diagnostic): string {
@@ -169,6 +180,9 @@ function describeAcceptance(diagnostic: Diagnostic & RejectedEvents, format: Cou
   }
   if (diagnostic.cause === 'events-failed' && diagnostic.unsendable) {
     return []
+  }
+  if (mayBeFixed(diagnostic)) {
+    return ['the destination has accepted other events since these were rejected, so it may have recovered']
   }
   return contrast === null
     ? []

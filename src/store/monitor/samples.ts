@@ -4,6 +4,7 @@ import type { SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { resolveEngine } from '../engine.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { selectOldestQueued } from '../shared/search.js'
+import { readDatabaseNowMs } from './doctor.js'
 
 /** Event properties that are likely to affect whether a destination accepts the event. */
 export interface EventTraits {
@@ -78,6 +79,17 @@ export async function sampleAccepted(
   const parameters = { destination, from_ms: fromMs, until_ms: untilMs }
   const { rows } = await executor.execute({ sql, parameters, repeatable: true })
   return rows.map((row) => ({ ...toEventTraits(row), acceptedMs: integer(row, 'accepted_ms') }))
+}
+
+/** Returns whether a destination has accepted any event since the specified time. */
+export async function hasAcceptedSince(
+  executor: SqlExecutor,
+  schema: string,
+  { destination, fromMs }: { readonly destination: string; readonly fromMs: number },
+): Promise<boolean> {
+  const untilMs = await readDatabaseNowMs(executor)
+  const accepted = await sampleAccepted(executor, schema, { destination, fromMs, untilMs })
+  return accepted.length > 0
 }
 
 /** LIMIT forces one primary key lookup per sampled row, regardless of table statistics. */

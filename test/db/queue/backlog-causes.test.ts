@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { loadTotals } from '../../../src/core/relay/request-load.js'
 import { readContrasts } from '../../../src/operations/diagnostics/contrast.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { checkDeliveries } from '../../../src/operations/format/checks.js'
 import { readCauses } from '../../../src/store/monitor/causes.js'
 import { readLoads } from '../../../src/store/monitor/heartbeats.js'
 import { delivered, retryAfter, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
@@ -182,5 +184,39 @@ describe('the attribute that readContrasts reports as unique to rejected events'
     expect(await readContrasts(rig.executor, 'outbox', await readBacklogCauses())).toMatchObject([
       { accepted: 0, traits: [] },
     ])
+  })
+})
+
+describe.each([
+  ['retrying', 'Webhook404', retryAfter(3_600_000)],
+  ['retrying', 'NotFound', retryAfter(3_600_000)],
+  ['failed', 'AccessDenied', failed],
+])('if an outage left events %s with %s, outbox status', (_, errorCode, outcome) => {
+  beforeEach(async () => {
+    await write('E', null, 3)
+    await settle('a', await claim('a'), outcome)
+    await query(`UPDATE outbox.queue SET last_error_code = '${errorCode}',
+      due_at = due_at - INTERVAL '1' HOUR, tried_at = tried_at - INTERVAL '30' MINUTE`)
+    await rig.store.recordPass({ id: errorCode, kind: 'relay', totals: null })
+    await rig.store.recordPass({ id: errorCode, kind: 'relay', totals: {} })
+  })
+
+  async function readProblem(): Promise<string | undefined> {
+    const checks = checkDeliveries(await readDeliveryState(rig.executor, 'outbox'), 'outbox')
+    return checks.find(({ text }) => text.includes(errorCode))?.lines?.join('\n')
+  }
+
+  test('suspects the destination while it has accepted nothing', async () => {
+    expect(await readProblem()).toContain('no other events were accepted')
+  })
+
+  test('suggests a retry without blaming the destination once it accepts events again', async () => {
+    await write('E')
+    await settle('a', await claim('a'), delivered)
+
+    const problem = await readProblem()
+
+    expect(problem).toMatch(/may have recovered[^]*if the problem is not fixed yet[^]*outbox retry/)
+    expect(problem).not.toMatch(/no other events|pause/)
   })
 })

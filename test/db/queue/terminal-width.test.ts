@@ -11,7 +11,7 @@ const mysqlUrl = inject('mysqlUrl') as string | undefined
 const url = mysqlUrl ?? (await freshDatabase('terminal_width')).url()
 const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
 
-await rig.clear(['billing', 'bus'], [{ eventType: '*', to: ['billing'] }])
+await rig.clear(['audit', 'billing', 'bus'], [{ eventType: '*', to: ['billing'] }])
 await insertEvent(FAILED_ID)
 await rig.settle('billing', await rig.claim('billing'), {
   kind: 'failed',
@@ -60,7 +60,13 @@ describe('outbox status', () => {
   it("prints each destination's state and counts as a list instead of a table in an 80-column terminal", async () => {
     const output = await runAtWidth('status', 80)
 
-    expect(output).toMatch(/^billing: delayed\n {2}due: 1,[^]+failed: 1,\s+blocked keys: 1\nbus: up\n {2}due: 0$/m)
+    expect(output).toMatch(/^billing: delayed\n {2}due: 1,[^]+failed: 1,\s+blocked keys: 1\naudit: up\n {2}due: 0$/m)
+  })
+
+  it('starts the list with the destinations that have problems', async () => {
+    const output = await runAtWidth('status', 80)
+
+    expect(output.match(/^(audit|billing|bus)(?=:)/gm)).toEqual(['billing', 'audit', 'bus'])
   })
 
   it('omits empty table columns in a 120-column terminal', async () => {
