@@ -7,6 +7,7 @@ import { matchResultsByIndex, encodeBusEntry } from '../shared/bus-entry.js'
 import { toRequestLimits, serviceLimit, settingLimit, smallestLimit } from '../shared/byte-limit.js'
 import { type EventFaults, classifyRequestError } from '../shared/classify.js'
 import { withBodyDeadline } from '../shared/body-deadline.js'
+import { withBodyRelease } from '../shared/body-release.js'
 import { buildSdkClientDefaults, type ClientSettings } from '../shared/client-defaults.js'
 import type { Connect } from '../shared/connection.js'
 import { buildFifoIds } from '../shared/fifo.js'
@@ -92,5 +93,5 @@ async function loadClient(eventBusArn: string, settings: ClientSettings): Promis
   // In a bundle, a lazily loaded CommonJS package has only a default export.
   const sdk = module.default ?? module
   const client = new sdk.EventBridgeV2Client({ ...buildSdkClientDefaults(settings), ...toRegionOption(eventBusArn) })
-  return { sdk, client: withoutInvocationTrace(withBodyDeadline(client, settings)) }
+  return { sdk, client: withoutInvocationTrace(withBodyRelease(withBodyDeadline(client, settings))) }
 }

@@ -91,6 +91,8 @@ export async function startScriptedService(): Promise<ScriptedService> {
       }
     })
   })
+  // Keep idle connections open so that closing them can't hide a leak.
+  server.keepAliveTimeout = 0
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
 
   return {
