@@ -15,7 +15,7 @@ export const changeRows: readonly Row[] = [
     title: 'a consumer is added for a type that another consumer already receives',
     section: `${GUIDE}#Add a consumer`,
     async cause(shop) {
-      await shop.replaceRoutes({ '*': ['bus'] })
+      await shop.replaceRoutes({ '*': ['bus', 'ordered'] })
       let firstIndex = 0
       const deployOutbox = async ({ text }: Reader) => {
         await shop.deploy({ accounting: await shop.targets.fifoQueue('accounting') })
@@ -33,7 +33,7 @@ export const changeRows: readonly Row[] = [
           [/replay them/, nothing],
         ],
         intended: ({ n, type, consumers }) =>
-          n >= firstIndex && type === 'OrderPlaced' ? ['stock', 'accounting'] : consumers,
+          n >= firstIndex && type === 'OrderPlaced' ? ['stock', 'mail', 'accounting'] : consumers,
       }
     },
   },
