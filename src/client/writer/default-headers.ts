@@ -12,11 +12,13 @@ export function findDefaultHeaders(options: { readonly defaultHeaders?: unknown 
     // Strict configuration objects throw if a key is missing.
   }
 
-  if (typeof option === 'function') {
+  const isAsync = Object.prototype.toString.call(option) === '[object AsyncFunction]'
+  if (typeof option === 'function' && !isAsync) {
     return () => option.call(options) as unknown
   }
   if (option !== undefined && option !== null) {
-    warnOnce('createOutbox ignores defaultHeaders because it is not a function, such as () => ({ tenant })')
+    const problem = isAsync ? 'async' : 'not a function'
+    warnOnce(`createOutbox ignores defaultHeaders because it is ${problem}. Example: () => ({ tenant })`)
   }
   return undefined
 }

@@ -7,8 +7,8 @@ const GUESSES: Readonly<Record<string, RegExp>> = {
   defaultHeaders: /^getdefaultheaders$/,
   onDuplicate: /^(if|on|throwon)duplicate(s|key)?$/,
 }
-/** These words are one typo away from `schema`, but they're common in shared configuration objects. */
-const UNRELATED_NAMES = /^schem(e|as)$/
+/** Names such as `$schema` and `scheme` look like typos, but they're common in shared configuration objects. */
+const UNRELATED_NAMES = /^[$_]|^schem(e|as)$/i
 
 const emittedMessages = new Set<string>()
 
@@ -47,7 +47,7 @@ export function warnIfMisspelled(functionName: string, options: unknown, knownNa
 
 function resembles(name: string, knownName: string): boolean {
   const letters = name.replace(/[-_]/g, '').toLowerCase()
-  if (UNRELATED_NAMES.test(letters)) {
+  if (UNRELATED_NAMES.test(name)) {
     return false
   }
   return GUESSES[knownName]?.test(letters) === true || isWithinOneTypo(letters, knownName.toLowerCase())

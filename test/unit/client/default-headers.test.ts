@@ -66,7 +66,7 @@ describe('defaultHeaders', () => {
       },
       'no tenant',
     ],
-    ['is async', () => Promise.reject(new Error('no tenant')), 'not a value of type Promise'],
+    ['returns a promise', () => Promise.reject(new Error('no tenant')), 'not a value of type Promise'],
     ['returns a Map', () => new Map([['tenant', 'acme']]), 'not a value of type Map'],
     ['returns a string', () => 'acme', 'not a value of type String'],
     ['returns a numeric header', () => ({ tenant: 7 }), 'header "tenant" must be a string'],

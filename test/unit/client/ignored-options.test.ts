@@ -44,6 +44,10 @@ describe('createOutbox', () => {
 
   it.each([
     ['a string argument', 'secret'],
+    [
+      'defaultHeaders because it is async',
+      { defaultHeaders: async () => ({ authorization: await Promise.resolve('secret') }) },
+    ],
     ['defaultHeaders because it is not a function', { defaultHeaders: { authorization: 'secret' } }],
   ])('warns once that it ignores %s, and never reveals the value', async (problem, options) => {
     const warn = spyOnWarnings()
@@ -56,6 +60,7 @@ describe('createOutbox', () => {
 
   it.each<[string, () => unknown]>([
     ['an HTTP configuration', () => ({ scheme: 'https', headers: {}, defaultHeaders: null })],
+    ['a configuration file', () => ({ $schema: 'config.schema.json', _schema: {} })],
     ['a database configuration', () => ({ schemas: [], schemaVersion: 2, schemaFilter: 'public', dbSchema: 'shop' })],
     ['a similar name next to the correct one', () => ({ schema: 'outbox', schema_name: 'shop' })],
     [
