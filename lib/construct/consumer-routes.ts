@@ -1,9 +1,10 @@
 // Compares each outbox's routes with the event types that the app's ConsumerQueues subscribe to. See ADR 60.
-import { Annotations, Token } from 'aws-cdk-lib'
+import { Annotations, Stack, Token } from 'aws-cdk-lib'
 import type { Construct, IConstruct } from 'constructs'
 import { coversPattern, listRouteDestinations, type Route } from '../../src/core/model/route.js'
 import { identifyResource } from '../shared/resource-identity.js'
 import { warn } from '../shared/warnings.js'
+import type { OutboxDestination } from './destination.js'
 import { isLookupPending } from './lookups.js'
 import { listOutboxes, type Neighbor } from './neighbours.js'
 
@@ -72,12 +73,27 @@ export function reportConsumerRoutes(outbox: Neighbor): void {
   }
 }
 
-function buildRouteTable({ routes, destinations }: Neighbor): RouteTable {
+function buildRouteTable({ construct, routes, destinations }: Neighbor): RouteTable {
   return {
     routes,
     firstTokenIndex: routes.findIndex(({ eventType }) => Token.isUnresolved(eventType)),
-    destinations: [...destinations].map(([name, { arn }]) => ({ name, identity: identifyResource(arn) })),
+    destinations: [...destinations].flatMap(([name, destination]) =>
+      listPossibleArns(Stack.of(construct), destination).map((arn) => ({ name, identity: identifyResource(arn) })),
+    ),
   }
+}
+
+/** With `fromSettings`, a destination's `arn` can be a queue URL or a bus name. A token might be a name or an ARN. */
+function listPossibleArns(stack: Stack, { arn, settings }: OutboxDestination): string[] {
+  if (settings.type === 'eventbridge' && !arn.startsWith('arn:')) {
+    return [arn, stack.formatArn({ service: 'events', resource: 'event-bus', resourceName: arn })]
+  }
+
+  const [, account, queueName] = /^https:\/\/[^/]+\/([^/]+)\/([^/]+)$/.exec(arn) ?? []
+  if (settings.type === 'sqs' && queueName !== undefined) {
+    return [stack.formatArn({ service: 'sqs', account, resource: queueName })]
+  }
+  return [arn]
 }
 
 function findMismatches(consumer: Consumer, table: RouteTable, otherTables: readonly RouteTable[]): Mismatch[] {

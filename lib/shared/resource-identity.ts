@@ -4,11 +4,13 @@ import { findTokenResource } from './token-resource.js'
 const RESOURCE_TYPES: Readonly<Record<string, { readonly service: string; readonly nameProperty: string }>> = {
   'AWS::Events::EventBus': { service: 'events', nameProperty: 'Name' },
   'AWS::SNS::Topic': { service: 'sns', nameProperty: 'TopicName' },
+  'AWS::SQS::Queue': { service: 'sqs', nameProperty: 'QueueName' },
 }
 
 /**
- * Returns a key for comparing resources. A bus or topic has the same key whether a stack uses its construct or imports
- * it by name or ARN. Call this in `afterAspects` because an aspect may rename the resource.
+ * Returns a key for comparing resources, given an ARN or a reference to any attribute. A bus, topic or queue has the
+ * same key whether a stack uses its construct or imports it. Call this in `afterAspects` because an aspect may rename
+ * the resource.
  */
 export function identifyResource(arn: string): string {
   // Ignore the partition because the CDK uses a token for it in some ARNs.

@@ -2,10 +2,16 @@ import { Annotations, type App, CfnParameter, Duration, Stack, Stage, Validation
 import { EventBus } from 'aws-cdk-lib/aws-events'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { Topic } from 'aws-cdk-lib/aws-sns'
-import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { type IQueue, Queue } from 'aws-cdk-lib/aws-sqs'
 import { StringParameter } from 'aws-cdk-lib/aws-ssm'
 import { describe, expect, it } from 'vitest'
-import { ConsumerQueue, type ConsumerQueueProps, OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
+import {
+  ConsumerQueue,
+  type ConsumerQueueProps,
+  OutboxDestination,
+  OutboxRelay,
+  type OutboxRelayProps,
+} from '../../lib/index.js'
 import type { Route } from '../../src/core/model/route.js'
 import { buildOutboxProps, getSynthesisMessages, temporaryApp } from './synthesis.js'
 
@@ -125,6 +131,29 @@ describe("the check of a ConsumerQueue's routes", () => {
     outbox.addDestination('urgent', targets[target])
 
     expect(shop.getMessages()).toEqual([])
+  })
+
+  it.each<[string[], string, (bus: EventBus, queue: IQueue) => OutboxDestination['settings']]>([
+    [[], "the bus's name", () => ({ type: 'eventbridge', eventBusName: 'shop' })],
+    [[], "a reference to the bus's name", ({ eventBusName }) => ({ type: 'eventbridge', eventBusName })],
+    [[], "the queue's URL", (_, { queueUrl }) => ({ type: 'sqs', queueUrl })],
+    [
+      [],
+      "a URL with the queue's name",
+      (_, { queueName }) => ({
+        type: 'sqs',
+        queueUrl: `https://sqs.${env.region}.amazonaws.com/${env.account}/${queueName}`,
+      }),
+    ],
+    [['warning'], "another bus's name", () => ({ type: 'eventbridge', eventBusName: 'audit' })],
+  ])('reports %j for a route to low-level settings with %s', (levels, _, buildSettings) => {
+    const shop = createShop()
+    const outbox = shop.addOutbox({ OrderPlaced: 'urgent', '*': 'bus' })
+    const { queue } = shop.addConsumer({}, shop.stack)
+
+    outbox.addDestination('urgent', OutboxDestination.fromSettings(buildSettings(shop.bus, queue)))
+
+    expect(shop.getLevels()).toEqual(levels)
   })
 
   it.each<[string[], Routes, Routes]>([
