@@ -1,10 +1,4 @@
-type Middleware = <Input extends { readonly request: unknown }, Output>(
-  next: (input: Input) => Promise<Output>,
-) => (input: Input) => Promise<Output>
-
-interface SdkClient {
-  readonly middlewareStack: { add(middleware: Middleware, options: { step: 'deserialize'; priority: 'low' }): void }
-}
+import type { Middleware, SdkClient } from './sdk-middleware.js'
 
 /**
  * Makes an SDK client drop each request's body once the response arrives. Listeners in both the SDK and Node.js
