@@ -4,7 +4,7 @@ import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { parseProcessConfig } from '../../src/config/file/process-config.js'
 import { readLocalConfig } from '../../src/local/config/local-config.js'
 import { readSections } from '../support/procedures/manual.js'
-import { exampleConfig, exampleStack, temporaryApp } from './synthesis.js'
+import { exampleConfig, exampleStack, getWarningIds, temporaryApp } from './synthesis.js'
 
 type Json = Record<string, unknown>
 
@@ -59,12 +59,13 @@ describe("the manual's JSON configuration examples", () => {
     expect(pages).toContain('reference/configuration.md')
   })
 
-  it.each(stackExamples)('the example in %s synthesizes a stack', (section, example) => {
+  it.each(stackExamples)('the example in %s synthesizes a stack whose routes all apply', (section, example) => {
     const config = parseStackConfig(completeConfig(section, example))
 
-    const template = Template.fromStack(new OutboxRelayStack(temporaryApp(), 'Example', { config }))
+    const stack = new OutboxRelayStack(temporaryApp(), 'Example', { config })
 
-    template.hasResource('AWS::Scheduler::Schedule', {})
+    Template.fromStack(stack).hasResource('AWS::Scheduler::Schedule', {})
+    expect(getWarningIds(stack)).not.toContain('unreachableRoute')
   })
 
   it('the example in run-as-a-process.md is a valid configuration for outbox run', () => {

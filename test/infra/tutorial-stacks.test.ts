@@ -1,10 +1,10 @@
-// Compares the attempts and times in the tutorial's text with the queues that its stacks deploy.
+// Synthesizes the tutorial's stacks and compares them with its text.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import type { App, Stack } from 'aws-cdk-lib'
 import { Match, Template } from 'aws-cdk-lib/assertions'
 import { expect, it, vi } from 'vitest'
-import { temporaryApp } from './synthesis.js'
+import { getWarningIds, temporaryApp } from './synthesis.js'
 
 vi.mock('aurora-outbox-relay/cdk', () => import('../../lib/index.js'))
 vi.mock('aurora-outbox-relay/data-api', () => import('../../src/client/drivers/data-api.js'))
@@ -51,4 +51,9 @@ it("the tutorial states the time until the warehouse consumer's last attempt", (
 
   const retryHours = ((attempts - 1) * delayMinutes) / 60
   expect(tutorial).toContain(`gives you ${retryHours} hours`)
+})
+
+it("the tutorial's stacks have no warnings", () => {
+  expect(getWarningIds(shop)).toEqual([])
+  expect(getWarningIds(warehouse)).toEqual([])
 })
