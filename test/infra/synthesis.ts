@@ -139,7 +139,7 @@ export function getWarningIds(stack: Stack): readonly string[] {
     .findAll()
     .flatMap(({ node }) => node.metadata)
     .flatMap(({ data }) =>
-      typeof data === 'string' ? (/\[ack: aurora-outbox-relay:(\w+)\]/.exec(data)?.[1] ?? []) : [],
+      typeof data === 'string' ? (/\[ack: aurora-outbox-relay:(.+?)\]/.exec(data)?.[1] ?? []) : [],
     )
 }
 

@@ -54,6 +54,8 @@ it("the tutorial states the time until the warehouse consumer's last attempt", (
 })
 
 it("the tutorial's stacks have no warnings", () => {
+  app.synth()
+
   expect(getWarningIds(shop)).toEqual([])
   expect(getWarningIds(warehouse)).toEqual([])
 })
