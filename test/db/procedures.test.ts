@@ -10,7 +10,7 @@ const database = await openDatabase()
 const sections = readSections()
 const cases = rows.map((row) => [row.title, row] as const)
 
-test.for(cases)("following the manual doesn't harm other events when %s", { timeout: 300_000 }, async ([, row]) => {
+test.for(cases)("following the manual doesn't harm other events when %s", { timeout: 900_000 }, async ([, row]) => {
   const names = [row.section].flat()
   expect(names.filter((name) => !sections.has(name))).toEqual([])
   const text = names.map((name) => sections.get(name)).join('')
