@@ -187,12 +187,16 @@ describe('the attribute that readContrasts reports as unique to rejected events'
   })
 })
 
+const TOPIC_ARN = 'arn:aws:sns:us-east-1:111122223333:orders'
+
 describe.each([
-  ['retrying', 'Webhook404', retryAfter(3_600_000)],
-  ['retrying', 'NotFound', retryAfter(3_600_000)],
-  ['failed', 'AccessDenied', failed],
-])('if an outage left events %s with %s, outbox status', (_, errorCode, outcome) => {
+  ['retrying', 'Webhook404', retryAfter(3_600_000), 'https://partner.example.com', 'retry'],
+  // A recreated topic accepts events even without subscribers, so a retry could lose the rest of the backlog.
+  ['retrying', 'NotFound', retryAfter(3_600_000), TOPIC_ARN, 'pause'],
+  ['failed', 'AccessDenied', failed, TOPIC_ARN, 'retry'],
+])('if an outage left events %s with %s, outbox status', (_, errorCode, outcome, target, command) => {
   beforeEach(async () => {
+    await query(`UPDATE outbox.destinations SET target = '${target}' WHERE name = 'a'`)
     await write('E', null, 3)
     await settle('a', await claim('a'), outcome)
     await query(`UPDATE outbox.queue SET last_error_code = '${errorCode}',
@@ -210,13 +214,14 @@ describe.each([
     expect(await readProblem()).toContain('no other events were accepted')
   })
 
-  test('suggests a retry without blaming the destination once it accepts events again', async () => {
+  test(`suggests a ${command} without blaming the destination once it accepts events again`, async () => {
     await write('E')
     await settle('a', await claim('a'), delivered)
 
     const problem = await readProblem()
 
-    expect(problem).toMatch(/may have recovered[^]*if the problem is not fixed yet[^]*outbox retry/)
-    expect(problem).not.toMatch(/no other events|pause/)
+    expect(problem).toMatch(/may have recovered[^]*if the problem is not fixed yet/)
+    expect(problem).not.toContain('no other events')
+    expect(problem?.match(/outbox (retry|pause)/g)).toEqual([`outbox ${command}`])
   })
 })
