@@ -196,6 +196,13 @@ const uuid = (digit: number): string => `00000000-0000-4000-8000-00000000000${di
 const buildInsert = (column: string, value: string): string =>
   `INSERT INTO outbox.events (event_type, payload, ${column}) VALUES ('A', '{}', '${value}')`
 
+/** Returns whether a PostgreSQL session is waiting for an ordering key. */
+async function isWaitingForKey(): Promise<boolean> {
+  const sql = `SELECT 1 FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+    WHERE d.datname = current_database() AND l.locktype = 'advisory' AND NOT l.granted`
+  return !rig.isMysql && (await admin.query(sql)).length > 0
+}
+
 // The service holds a lock needed by the second row. It then requests the first row's key, which the batch has already
 // sent.
 it.each([
@@ -240,7 +247,9 @@ it.each([
     }
     const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before })
 
-    await expect.poll(() => rig.sourceIds()).toEqual([uuid(1)])
+    // The backfill must commit the first row before it waits for the second row's key.
+    await expect.poll(async () => (await isWaitingForKey()) || (await rig.sourceIds()).length > 0).toBe(true)
+    expect(await rig.sourceIds()).toEqual([uuid(1)])
     // PostgreSQL backs off within that statement.
     expect(rig.isMysql && sendsBothRows).toBe(false)
 

@@ -198,7 +198,8 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     test.skipIf(waitsForStatement)("cancels a blocked statement and releases the handler's locks", async () => {
       const { slow, failure, session, release, nextStatement, committed } = await timeOutInStatement(
         withSecondConnection,
-        60_000,
+        // If cancellation is broken, every driver waits this long. The total must fit within a mutant's time limit.
+        15_000,
       )
       try {
         expect(await failure).toMatchObject({
