@@ -3,8 +3,6 @@ import type { Middleware, SdkClient } from './sdk-middleware.js'
 /**
  * Makes an SDK client drop each request's body once the response arrives. Listeners in both the SDK and Node.js
  * refer to a connection's first request until the connection closes, which would retain several times the payload size.
- *
- * The client must not retry requests.
  */
 export function withBodyRelease<Client extends SdkClient>(client: Client): Client {
   const releaseBody: Middleware = (next) => async (input) => {
