@@ -24,6 +24,9 @@ export interface ConsumerUnderTest<Tx> {
   readonly waitsForStatement?: boolean
 }
 
+/** If cancellation is broken, every driver waits this long. The total must fit within a mutant's time limit. */
+const CANCEL_TIMEOUT_MS = 15_000
+
 const realSetTimeout = setTimeout
 
 export const buildSqsMessage = (id: string, attributes: Record<string, string> = { ApproximateReceiveCount: '1' }) => ({
@@ -117,7 +120,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     const sessionSql = isMysql
       ? `SELECT 1 FROM information_schema.processlist WHERE id = ${String(session)}`
       : `SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)} ${keepsSession ? "AND state = 'active'" : ''}`
-    await expect.poll(() => database.query(sessionSql), { interval: 10 }).toEqual([])
+    await expect.poll(() => database.query(sessionSql), { interval: 10, timeout: CANCEL_TIMEOUT_MS }).toEqual([])
   }
 
   /** Delivers an event and times out while the handler is waiting for another session's row lock. */
@@ -198,8 +201,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     test.skipIf(waitsForStatement)("cancels a blocked statement and releases the handler's locks", async () => {
       const { slow, failure, session, release, nextStatement, committed } = await timeOutInStatement(
         withSecondConnection,
-        // If cancellation is broken, every driver waits this long. The total must fit within a mutant's time limit.
-        15_000,
+        CANCEL_TIMEOUT_MS,
       )
       try {
         expect(await failure).toMatchObject({
