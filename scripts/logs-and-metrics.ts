@@ -1,7 +1,7 @@
 import { logCatalog } from '../src/telemetry/logs.js'
 import { processMetricCatalog } from '../src/telemetry/process-metrics.js'
 import { prometheusMetrics, prometheusName } from '../src/telemetry/prometheus.js'
-import { metricCatalogue, metricNamespace } from '../src/telemetry/metrics.js'
+import { metricCatalog, metricNamespace } from '../src/telemetry/metrics.js'
 
 /** Generates docs/reference/logs-and-metrics.md, which settings-table.ts writes. */
 export function renderLogsAndMetrics(): string {
@@ -26,7 +26,7 @@ export function renderLogsAndMetrics(): string {
     '',
     '| Metric | Unit | Function | Per destination | Emitted | Description |',
     '| --- | --- | --- | --- | --- | --- |',
-    ...Object.entries(metricCatalogue).map(
+    ...Object.entries(metricCatalog).map(
       ([name, { unit, emittedBy, byDestination, whenIdle, meaning }]) =>
         `| \`${name}\` | ${unit} | ${emittedBy} | ${byDestination ? 'Yes' : ''} | ${whenIdle ? 'Always' : 'On occurrence'} | ${meaning} |`,
     ),

@@ -6,7 +6,7 @@ import { identifyResource } from '../shared/resource-identity.js'
 import { warn } from '../shared/warnings.js'
 import type { OutboxDestination } from './destination.js'
 import { isLookupPending } from './lookups.js'
-import { listOutboxes, type Neighbor } from './neighbours.js'
+import { listOutboxes, type Neighbor } from './neighbors.js'
 
 interface Consumer {
   readonly path: string

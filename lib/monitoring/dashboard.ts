@@ -12,7 +12,7 @@ import {
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { Construct } from 'constructs'
 import type { MetricName } from '../../src/core/ports/index.js'
-import { runbook } from './alarm-catalogue.js'
+import { runbook } from './alarm-catalog.js'
 import { buildDestinationMetric, buildOutboxMetric } from './metrics.js'
 
 export interface OutboxDashboardProps {

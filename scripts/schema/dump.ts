@@ -2,7 +2,7 @@
 import type { SqlSources } from '../../src/store/schema-files.js'
 import { columnSql } from '../../src/store/schema/statements.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import type { OtherObject, Snapshot, Table } from './catalogue.js'
+import type { OtherObject, Snapshot, Table } from './catalog.js'
 import { tableComments } from './comments.js'
 import type { Installation } from './effects.js'
 

@@ -3,7 +3,7 @@ import { engines } from '../../src/store/engine.js'
 import type { SqlSource, SqlSources } from '../../src/store/schema-files.js'
 import type { StatementEffect } from '../../src/store/schema/statements.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import type { ScratchSchema, Snapshot } from './catalogue.js'
+import type { ScratchSchema, Snapshot } from './catalog.js'
 
 export interface Installation {
   /** The effects of each file's statements, by its path. */

@@ -3,7 +3,7 @@ import { startMysql } from '../../src/local/mysql/server.js'
 import { openSession } from '../../src/store/mysql/script.js'
 import { sharedRoleNames } from '../../src/store/schema/grants.js'
 import type { ColumnDefinition, IndexDefinition } from '../../src/store/schema/statements.js'
-import { withoutNulls, type ScratchSchema } from './catalogue.js'
+import { withoutNulls, type ScratchSchema } from './catalog.js'
 
 /** Other versions spell some expressions differently, which would change the manifest. */
 const VERSION = '8.4.'

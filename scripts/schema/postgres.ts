@@ -1,7 +1,7 @@
 import pg from 'pg'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { sharedRoleNames } from '../../src/store/schema/grants.js'
-import { withoutNulls, type ScratchSchema } from './catalogue.js'
+import { withoutNulls, type ScratchSchema } from './catalog.js'
 
 const tablesSql = `
   SELECT

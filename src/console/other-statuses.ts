@@ -1,5 +1,5 @@
 import type { SqlDatabase } from '../core/ports/index.js'
-import { describeAction } from '../operations/actions/catalogue.js'
+import { describeAction } from '../operations/actions/catalog.js'
 import { countQueued } from '../store/actions/actions.js'
 import type { Intent, OtherStatuses } from './contract.js'
 

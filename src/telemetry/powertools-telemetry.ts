@@ -2,7 +2,7 @@ import { Logger } from '@aws-lambda-powertools/logger'
 import { Metrics } from '@aws-lambda-powertools/metrics'
 import type { LogFields, LogMessage, MetricName, Telemetry } from '../core/ports/index.js'
 import { logCatalog } from './logs.js'
-import { metricCatalogue, metricNamespace, type MetricUnit } from './metrics.js'
+import { metricCatalog, metricNamespace, type MetricUnit } from './metrics.js'
 
 const units = {
   Count: 'Count',
@@ -72,8 +72,8 @@ export function createPowertoolsTelemetry(options: {
     metric(name, value, dimensions) {
       timer ??= setTimeout(flush, FLUSH_INTERVAL_MS)
 
-      const destination = metricCatalogue[name].byDestination ? dimensions?.destination : undefined
-      const unit = units[metricCatalogue[name].unit]
+      const destination = metricCatalog[name].byDestination ? dimensions?.destination : undefined
+      const unit = units[metricCatalog[name].unit]
       if (unit !== 'Count') {
         getMetrics(destination).addMetric(name, unit, value)
         return

@@ -1,5 +1,5 @@
 import type { MetricName } from '../core/ports/index.js'
-import { metricCatalogue, type MetricUnit, debeziumMetrics } from './metrics.js'
+import { metricCatalog, type MetricUnit, debeziumMetrics } from './metrics.js'
 
 export interface Sample {
   readonly name: MetricName
@@ -9,7 +9,7 @@ export interface Sample {
 
 /** The metrics that can be read from the database. The others are only available from the running functions. */
 export const prometheusMetrics = [
-  ...(Object.keys(metricCatalogue) as MetricName[]).filter((name) => metricCatalogue[name].emittedBy === 'monitor'),
+  ...(Object.keys(metricCatalog) as MetricName[]).filter((name) => metricCatalog[name].emittedBy === 'monitor'),
   'CleanupBehind',
 ] as const satisfies readonly MetricName[]
 
@@ -22,7 +22,7 @@ const suffixes: Readonly<Record<MetricUnit, string>> = {
 
 /** Converts a name such as `BacklogAge` to `outbox_backlog_age_seconds`. */
 export function prometheusName(name: MetricName): string {
-  return `outbox${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}${suffixes[metricCatalogue[name].unit]}`
+  return `outbox${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}${suffixes[metricCatalog[name].unit]}`
 }
 
 /** Adds the zeros that the monitor omits because CloudWatch bills for them. A Prometheus series should have no gaps. */
@@ -31,7 +31,7 @@ export function withZeros(samples: readonly Sample[]): readonly Sample[] {
     if (debeziumMetrics.includes(name)) {
       return false
     }
-    const { whenIdle, byDestination } = metricCatalogue[name]
+    const { whenIdle, byDestination } = metricCatalog[name]
     return !whenIdle && !byDestination && !samples.some((sample) => sample.name === name)
   })
   return [...samples, ...omitted.map((name) => ({ name, value: 0 }))]
@@ -48,7 +48,7 @@ export function formatPrometheusSamples(samples: readonly Sample[], installation
           labels: { installation, ...(destination === undefined ? {} : { destination }) },
           value,
         }))
-      return formatMetricFamily(prometheusName(name), { type: 'gauge', help: metricCatalogue[name].meaning }, series)
+      return formatMetricFamily(prometheusName(name), { type: 'gauge', help: metricCatalog[name].meaning }, series)
     })
     .join('')
 }

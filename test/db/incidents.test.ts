@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, expect, inject, test } from 'vitest'
-import { type ActionIntent, isPauseIntent } from '../../src/operations/actions/catalogue.js'
+import { type ActionIntent, isPauseIntent } from '../../src/operations/actions/catalog.js'
 import type { Check } from '../../src/operations/format/checks.js'
 import { commandLine } from '../../src/operations/format/command-line.js'
 import { applyAction } from '../../src/store/actions/actions.js'

@@ -7,7 +7,7 @@ import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { runbook } from '../../lib/monitoring/alarm-catalogue.js'
+import { runbook } from '../../lib/monitoring/alarm-catalog.js'
 import {
   createProject,
   runUntilExit,

@@ -1,7 +1,7 @@
 import { Client } from 'pg'
 import { expect } from 'vitest'
 import type { Template } from 'aws-cdk-lib/assertions'
-import type { AlarmName } from '../../lib/monitoring/alarm-catalogue.js'
+import type { AlarmName } from '../../lib/monitoring/alarm-catalog.js'
 import { type InvocationResult, type LocalStack, startLocalStack } from '../../src/local/stack.js'
 import { buildLambdaEnvironment } from '../../src/local/lambda/environment.js'
 import { LocalFunction } from '../../src/local/lambda/local-function.js'

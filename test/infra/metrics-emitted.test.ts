@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { MetricName } from '../../src/core/ports/index.js'
-import { metricCatalogue, metricNamespace } from '../../src/telemetry/metrics.js'
+import { metricCatalog, metricNamespace } from '../../src/telemetry/metrics.js'
 import { AlarmRig } from './alarm-rig.js'
 import { emittedValues, type EmittedValue } from '../support/deployment/alarm-evaluator.js'
 
-const names = Object.keys(metricCatalogue) as MetricName[]
+const names = Object.keys(metricCatalog) as MetricName[]
 
 describe('the metrics of the bundled handlers', () => {
   let rig: AlarmRig
@@ -65,7 +65,7 @@ describe('the metrics of the bundled handlers', () => {
   afterAll(() => rig.stop())
 
   it.each(names)('%s is emitted with the function, unit and dimensions that the metric catalog lists', (name) => {
-    const { emittedBy, unit, byDestination } = metricCatalogue[name]
+    const { emittedBy, unit, byDestination } = metricCatalog[name]
     const metricValues = emitted.filter((value) => value.name === name)
 
     expect(metricValues.length).toBeGreaterThan(0)
@@ -79,12 +79,12 @@ describe('the metrics of the bundled handlers', () => {
   })
 
   it('idle handlers emit only the metrics that the catalog marks as whenIdle', () => {
-    expect(new Set(idleMetricNames)).toEqual(new Set(names.filter((name) => metricCatalogue[name].whenIdle)))
+    expect(new Set(idleMetricNames)).toEqual(new Set(names.filter((name) => metricCatalog[name].whenIdle)))
   })
 
   it('every emitted metric is in the catalog', () => {
-    expect(
-      [...new Set(emitted.map(({ name }) => name))].filter((name) => !Object.hasOwn(metricCatalogue, name)),
-    ).toEqual([])
+    expect([...new Set(emitted.map(({ name }) => name))].filter((name) => !Object.hasOwn(metricCatalog, name))).toEqual(
+      [],
+    )
   })
 })

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { alarmCatalog, type AlarmName, onDemandAlarms } from '../../lib/monitoring/alarm-catalogue.js'
-import { metricCatalogue, metricNamespace, debeziumMetrics } from '../../src/telemetry/metrics.js'
+import { alarmCatalog, type AlarmName, onDemandAlarms } from '../../lib/monitoring/alarm-catalog.js'
+import { metricCatalog, metricNamespace, debeziumMetrics } from '../../src/telemetry/metrics.js'
 import { evaluate, type AlarmDefinition } from '../support/deployment/alarm-evaluator.js'
 import { exampleTemplate, getResourcesByType, type Resource } from './synthesis.js'
 
@@ -154,9 +154,9 @@ describe('CloudWatch alarms', () => {
     }
 
     expect(Namespace).toBe(metricNamespace)
-    expect(Object.keys(metricCatalogue)).toContain(MetricName)
+    expect(Object.keys(metricCatalog)).toContain(MetricName)
 
-    const { byDestination } = metricCatalogue[MetricName as keyof typeof metricCatalogue]
+    const { byDestination } = metricCatalog[MetricName as keyof typeof metricCatalog]
     expect(dimensions).toEqual(byDestination ? ['destination', 'service'] : ['service'])
   })
 
@@ -223,7 +223,7 @@ describe('the dashboard', () => {
       ]) => [Namespace, MetricName, ...Dimensions.flatMap(({ Name, Value }) => [Name, String(Value)])].join(' '),
     )
     const all = new Set([...graphedMetrics, ...alarmMetrics].map((metric) => metric.split(' ').sort().join(' ')))
-    const missing = Object.entries(metricCatalogue).flatMap(([name, { byDestination, emittedBy }]) => {
+    const missing = Object.entries(metricCatalog).flatMap(([name, { byDestination, emittedBy }]) => {
       if (debeziumMetrics.includes(name) || name === 'WakeUpsFailed') {
         return []
       }
@@ -239,9 +239,7 @@ describe('the dashboard', () => {
 
   it('graphs only metrics from the metric catalog or from Lambda', () => {
     const unknown = metrics.filter(([namespace, name]) =>
-      namespace === 'AWS/Lambda'
-        ? !lambdaMetrics.includes(String(name))
-        : !Object.hasOwn(metricCatalogue, String(name)),
+      namespace === 'AWS/Lambda' ? !lambdaMetrics.includes(String(name)) : !Object.hasOwn(metricCatalog, String(name)),
     )
 
     expect(unknown).toEqual([])

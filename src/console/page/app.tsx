@@ -1,6 +1,6 @@
 import { render } from 'preact'
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
-import { type ActionIntent, isPauseIntent } from '../../operations/actions/catalogue.js'
+import { type ActionIntent, isPauseIntent } from '../../operations/actions/catalog.js'
 import { Drawer } from './action/drawer.js'
 import { PauseDrawer } from './action/pause-drawer.js'
 import { AuditLogPage } from './audit-log-page.js'

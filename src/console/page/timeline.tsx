@@ -1,7 +1,7 @@
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
 import type { EventDetails, Step } from '../../store/list/event-history.js'
 import type { EventStatus } from '../../store/list/status.js'
-import { displayName, eventActions, retryAction } from '../../operations/actions/catalogue.js'
+import { displayName, eventActions, retryAction } from '../../operations/actions/catalog.js'
 import { useNowMs } from './shared/outbox.js'
 import { Clock } from './shared/components.js'
 import { capitalizeFirst, formatGroupedNumber, destinationLabel, formatShortAge } from './shared/format.js'

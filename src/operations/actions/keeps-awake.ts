@@ -2,7 +2,7 @@ import type { SqlExecutor } from '../../core/ports/index.js'
 import { findRetriedDestinations } from '../../store/actions/retried-events.js'
 import { readSchedule } from '../../store/meta/schedule.js'
 import { nullIfUnreadable } from '../../store/shared/check-schema.js'
-import type { EventIntent } from './catalogue.js'
+import type { EventIntent } from './catalog.js'
 
 /** Warns that acknowledging an event silences its alarm but doesn't stop the wake-ups for its retries. */
 export interface AwakeWarning {

@@ -5,7 +5,7 @@ import type { ActionCounts } from '../../store/actions/action-counts.js'
 import type { QueuedEvents } from '../../store/actions/actions.js'
 import { readOperatorPauses } from '../../store/actions/pause.js'
 import { readQueuedTraits } from '../../store/actions/queued-traits.js'
-import { describeAction, type EventIntent } from './catalogue.js'
+import { describeAction, type EventIntent } from './catalog.js'
 import { findReplayAgainRisk } from './replay-again-risk.js'
 import { joinRisks } from './risks.js'
 

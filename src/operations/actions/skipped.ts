@@ -1,5 +1,5 @@
 import type { QueuedEvents } from '../../store/actions/actions.js'
-import { eventActions, type EventIntent } from './catalogue.js'
+import { eventActions, type EventIntent } from './catalog.js'
 
 /** Returns the queues with in-flight events that the action must skip. */
 export function getQueuesInFlight(

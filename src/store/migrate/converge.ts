@@ -36,17 +36,17 @@ export interface Convergence {
 export async function converge(
   target: MigrationTarget,
   definition: SchemaDefinition,
-  installed: { readonly catalogue: Catalog; readonly recorded: readonly RecordedFile[] },
+  installed: { readonly catalog: Catalog; readonly recorded: readonly RecordedFile[] },
 ): Promise<Convergence> {
   const { context, engine } = target
   const { migration } = engine
   const applied: string[] = []
-  let { catalogue } = installed
+  let { catalog } = installed
 
   const isRecorded = (file: SchemaFile): boolean =>
     installed.recorded.some(({ name, checksum }) => name === file.name && checksum === file.checksum)
   const isPending = (file: SchemaFile): boolean =>
-    !isRecorded(file) || planFile(migration.describe(file), catalogue, true).length > 0
+    !isRecorded(file) || planFile(migration.describe(file), catalog, true).length > 0
 
   const applyFiles = async (
     files: readonly SchemaFile[],
@@ -59,49 +59,49 @@ export async function converge(
 
     const batches = mode === 'together' ? [pending] : pending.map((file) => [file])
     for (const batch of batches) {
-      applied.push(...(await applyBatch(target, batch, catalogue)))
+      applied.push(...(await applyBatch(target, batch, catalog)))
     }
-    catalogue = await readCatalog(target)
+    catalog = await readCatalog(target)
   }
 
-  const bootstrap = migration.bootstrap(context.schema, catalogue)
+  const bootstrap = migration.bootstrap(context.schema, catalog)
   if (bootstrap.length > 0) {
     await migration.run(context, 'migrations', () => Promise.resolve(bootstrap))
   }
 
   // Upgrades apply one file at a time to avoid holding one table lock while waiting for another. New tables aren't in
   // use yet.
-  const isNew = installed.recorded.length === 0 && !catalogue.has('table events')
+  const isNew = installed.recorded.length === 0 && !catalog.has('table events')
   await applyFiles(definition.migrations, isNew && migration.hasTransactionalDdl ? 'together' : 'one by one')
 
   // Skip the first-installation changes if a trigger exists. They block writers, and even an empty outbox may be in
   // use.
-  if (![...catalogue.keys()].some((key) => key.startsWith('trigger '))) {
+  if (![...catalog.keys()].some((key) => key.startsWith('trigger '))) {
     await migration.completeFirstInstallation?.(context)
   }
-  const state = await restoreState(target, catalogue)
+  const state = await restoreState(target, catalog)
 
-  const forcedIndexes = findForcedIndexes(target, definition.functions.filter(isPending), catalogue)
-  catalogue = await buildRequiredIndexes(target, forcedIndexes, catalogue)
-  catalogue = await buildRequiredIndexes(target, await findNewIndexes(target, definition, catalogue), catalogue)
+  const forcedIndexes = findForcedIndexes(target, definition.functions.filter(isPending), catalog)
+  catalog = await buildRequiredIndexes(target, forcedIndexes, catalog)
+  catalog = await buildRequiredIndexes(target, await findNewIndexes(target, definition, catalog), catalog)
 
-  const { additions, replacements } = orderFunctions(migration, definition.functions, catalogue)
+  const { additions, replacements } = orderFunctions(migration, definition.functions, catalog)
   // Creating routines doesn't lock anything that's in use, so they can share a transaction.
   await applyFiles(additions, 'together')
 
   const isInUse = installed.recorded.some(({ name }) => name === definition.grants.name)
   if (isInUse && !replacements.every(isRecorded)) {
-    const grants = target.grants.filter(({ object }) => catalogue.has(`routine ${object}`))
-    const { statements } = await planGrants({ ...target, grants }, catalogue)
+    const grants = target.grants.filter(({ object }) => catalog.has(`routine ${object}`))
+    const { statements } = await planGrants({ ...target, grants }, catalog)
     await migration.run(context, definition.grants.name, () => Promise.resolve(statements))
   }
 
-  await migration.backfill?.(context, catalogue)
+  await migration.backfill?.(context, catalog)
   await applyFiles(replacements)
-  await migration.backfill?.(context, catalogue)
+  await migration.backfill?.(context, catalog)
   await acceptEvents(target)
 
-  const grants = await planGrants(target, catalogue)
+  const grants = await planGrants(target, catalog)
   if (!isRecorded(definition.grants) || grants.status === 'wrong') {
     // If a concurrent migrator recorded the grants file, it also applied the grants, so there's nothing left to run.
     const plan: PlanFile = (_executor, _file, isRecordedNow) =>
@@ -118,12 +118,12 @@ export async function converge(
     target,
     (await findMissingState(target)).filter(({ isRestoredLast }) => isRestoredLast === true),
   )
-  const indexes = await buildIndexes(target, catalogue)
+  const indexes = await buildIndexes(target, catalog)
 
   return {
     applied,
     restored: [...state, ...lastState, ...forcedIndexes.map(({ name }) => `index ${name}`), ...indexes.restored],
-    problems: [...findAlteredTables(engine, context.schema, target.statements, catalogue), ...indexes.problems],
+    problems: [...findAlteredTables(engine, context.schema, target.statements, catalog), ...indexes.problems],
   }
 }
 

@@ -4,7 +4,7 @@ import type { MigrationContext, MigrationEngine, PlanFile, SchemaFile } from '..
 import { migrationTransaction, formatFilesLabel } from '../schema/migration-transaction.js'
 import { text } from '../shared/row.js'
 import { backfillIdempotencyLocks } from './backfill.js'
-import { describe, readCatalog, readHiddenObjects, tables } from './catalogue.js'
+import { describe, readCatalog, readHiddenObjects, tables } from './catalog.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'

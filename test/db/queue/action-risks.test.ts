@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
-import type { EventIntent } from '../../../src/operations/actions/catalogue.js'
+import type { EventIntent } from '../../../src/operations/actions/catalog.js'
 import { executeOrPreview, executePause } from '../../../src/operations/actions/execute.js'
 import { runRetry } from '../../../src/operations/actions/retry.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'

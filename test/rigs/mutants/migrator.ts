@@ -16,7 +16,7 @@ export const mutantsOfTheMigrator: readonly Mutant[] = [
     name: 'trust-the-recorded-functions',
     breaks: "an edited or dropped function isn't restored",
     file: 'src/store/migrate/converge.ts',
-    find: ' || planFile(migration.describe(file), catalogue, true).length > 0',
+    find: ' || planFile(migration.describe(file), catalog, true).length > 0',
     replace: '',
     killers: buildKillers('the migrator restores an edited function'),
   },

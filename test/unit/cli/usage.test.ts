@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { actionCommands } from '../../../src/cli/commands/action-catalogue.js'
+import { actionCommands } from '../../../src/cli/commands/action-catalog.js'
 import { exitCode } from '../../../src/cli/output/exit-code.js'
 import { createProgram, runCli } from '../../../src/cli/main.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import { createBooker } from '../../../src/core/relay/wake-ups.js'
+import { createScheduleWakeUp } from '../../../src/core/relay/wake-ups.js'
 import { EPOCH_MS, SimulatedClock } from '../../rigs/simulator/clock.js'
 
 const newRoleMessage = 'The execution role you provide must allow AWS EventBridge Scheduler to assume the role.'
@@ -51,12 +51,17 @@ it.each([
         throw new Error(error)
       }
     }
-    const book = createBooker(schedule, clock, { log: () => undefined, metric: (name) => metrics.push(name) })
+    const scheduleWakeUp = createScheduleWakeUp(schedule, clock, {
+      log: () => undefined,
+      metric: (name) => metrics.push(name),
+    })
 
-    const isBooked = await clock.run(clock.sleep(atSeconds * 1000).then(() => book(0, deadlineAfter(clock, 45_000))))
+    const isScheduled = await clock.run(
+      clock.sleep(atSeconds * 1000).then(() => scheduleWakeUp(0, deadlineAfter(clock, 45_000))),
+    )
 
-    expect({ isBooked, minutes: [...requestedMinutes], metrics }).toEqual({
-      isBooked: !fails,
+    expect({ isScheduled, minutes: [...requestedMinutes], metrics }).toEqual({
+      isScheduled: !fails,
       minutes,
       metrics: fails ? ['WakeUpsFailed'] : [],
     })

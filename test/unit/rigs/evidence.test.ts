@@ -5,7 +5,7 @@ import { chaosSql } from '../../rigs/chaos/engine/sql.js'
 import { readCounts, readGauges, type ChaosDatabase } from '../../rigs/chaos/evidence.js'
 import { SqlError, type SqlFailureKind } from '../../../src/core/model/errors.js'
 import { measureBacklog } from '../../../src/core/relay/monitor-checks.js'
-import { metricCatalogue } from '../../../src/telemetry/metrics.js'
+import { metricCatalog } from '../../../src/telemetry/metrics.js'
 
 /** An empty database that returns 0 for every selected column. */
 const emptyDatabase: ChaosDatabase = {
@@ -37,7 +37,7 @@ describe('the data collected after a chaos run', () => {
 
     expect(counts.map(({ name }) => name).sort()).toEqual(documentedNames.sort())
     expect(counts).toEqual(counts.map(({ name }) => ({ name, counted: 1, happened: 0 })))
-    expect(documentedNames.filter((name) => !(name in metricCatalogue))).toEqual([])
+    expect(documentedNames.filter((name) => !(name in metricCatalog))).toEqual([])
   })
 })
 

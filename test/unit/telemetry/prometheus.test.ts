@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { serveMetrics } from '../../../src/cli/commands/metrics.js'
-import { metricCatalogue } from '../../../src/telemetry/metrics.js'
+import { metricCatalog } from '../../../src/telemetry/metrics.js'
 import { formatPrometheusSamples } from '../../../src/telemetry/prometheus.js'
 import type { MetricName } from '../../../src/core/ports/index.js'
 import { parsePrometheus } from '../../support/telemetry/prometheus.js'
 
 test('every metric is valid Prometheus text, even with special characters in the destination name', () => {
-  const names = Object.keys(metricCatalogue) as MetricName[]
+  const names = Object.keys(metricCatalog) as MetricName[]
   const unusualName = 'a "b"\\c\nd'
   const series = parsePrometheus(
     formatPrometheusSamples(

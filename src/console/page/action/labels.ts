@@ -4,7 +4,7 @@ import {
   eventActions,
   type EventIntent,
   isPauseIntent,
-} from '../../../operations/actions/catalogue.js'
+} from '../../../operations/actions/catalog.js'
 import type { ActionName, StatusName } from '../../../store/shared/engine-port.js'
 import type { StatusTab } from '../shared/address.js'
 import { capitalizeFirst } from '../shared/format.js'

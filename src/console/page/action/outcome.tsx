@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { describeAction, type EventIntent } from '../../../operations/actions/catalogue.js'
+import { describeAction, type EventIntent } from '../../../operations/actions/catalog.js'
 import type { ActionProgress } from '../../../store/actions/actions.js'
 import { call, getErrorMessage } from '../shared/call.js'
 import { ErrorBanner } from '../shared/components.js'

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { pauseDescriptions, type PauseIntent } from '../../../operations/actions/catalogue.js'
+import { pauseDescriptions, type PauseIntent } from '../../../operations/actions/catalog.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import { describeExistingPause, describePausedBy } from '../../../operations/format/pause-text.js'
 import { call, getErrorMessage } from '../shared/call.js'

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import { describeAction } from '../../../operations/actions/catalogue.js'
+import { describeAction } from '../../../operations/actions/catalog.js'
 import type { Intent, Skipped } from '../../contract.js'
 import { formatCountWithNoun } from '../shared/format.js'
 

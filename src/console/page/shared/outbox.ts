@@ -1,6 +1,6 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
-import type { ActionIntent } from '../../../operations/actions/catalogue.js'
+import type { ActionIntent } from '../../../operations/actions/catalog.js'
 import type { Overview } from '../../contract.js'
 
 /** Gives every page the overview data and a way to start an action. */

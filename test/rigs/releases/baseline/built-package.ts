@@ -20,14 +20,21 @@ export function readFiles(folder: string, extension: string): { file: string; te
     .map((file) => ({ file, text: readFileSync(path.join(folder, file), 'utf8').replaceAll('\r\n', '\n') }))
 }
 
-/** Imports a value from whichever built module exports it so that source files can move. */
-export async function importByName<Value>(folder: string, name: string): Promise<Value> {
+/**
+ * Imports a value from whichever built module exports it so that source files can move. If the value was renamed, list
+ * its current name and then the names that earlier releases use.
+ */
+export async function importByName<Value>(folder: string, ...names: [string, ...string[]]): Promise<Value> {
   const modules = path.join(folder, 'dist/esm')
-  const exported = new RegExp(`^export \\{[^}]*\\b${name}\\b`, 'm')
-  const found = readFiles(modules, '.js').find(({ text }) => exported.test(text))
-  if (found === undefined) {
-    throw new Error(`No module in ${modules} exports ${name}. If it was renamed, rename it here too.`)
+  const files = readFiles(modules, '.js')
+
+  for (const name of names) {
+    const exported = new RegExp(`^export \\{[^}]*\\b${name}\\b`, 'm')
+    const found = files.find(({ text }) => exported.test(text))
+    if (found !== undefined) {
+      const module = (await import(pathToFileURL(path.join(modules, found.file)).href)) as Record<string, unknown>
+      return module[name] as Value
+    }
   }
-  const module = (await import(pathToFileURL(path.join(modules, found.file)).href)) as Record<string, unknown>
-  return module[name] as Value
+  throw new Error(`No module in ${modules} exports ${names.join(' or ')}. If it was renamed, add its new name here.`)
 }

@@ -103,6 +103,7 @@ export async function readTelemetry(folder: string): Promise<Facts> {
   const facts: Facts = { 'metric namespace': await importByName<string>(folder, 'metricNamespace') }
   const metrics = await importByName<Record<string, { unit: string; byDestination: boolean }>>(
     folder,
+    'metricCatalog',
     'metricCatalogue',
   )
   for (const [name, { unit, byDestination }] of Object.entries(metrics)) {

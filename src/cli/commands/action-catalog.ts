@@ -1,4 +1,4 @@
-import { eventActions, retryAction } from '../../operations/actions/catalogue.js'
+import { eventActions, retryAction } from '../../operations/actions/catalog.js'
 import type { ActionCommand } from './action.js'
 
 const EXAMPLE_ID = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d'
