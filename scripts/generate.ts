@@ -7,8 +7,8 @@ const COMMANDS = [
   'tsx scripts/api-reference/run.ts',
   'tsx scripts/terraform/run.ts',
   'tsx scripts/released-copies.ts',
-  // Run this before the snapshot because it also builds the handlers that the template refers to.
-  'node scripts/third-party.mjs',
+  // Run this before the snapshot because the template refers to the built handlers.
+  'node scripts/build.mjs',
   'vitest run --project template-snapshot --update',
 ]
 

@@ -1,7 +1,6 @@
 // Writes docs/reference/logs-and-metrics.md and the generated tables of other reference pages from what the code
-// defines, and llms.txt from the manual's index. `npm run generate`
+// defines: `npm run generate`
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import path from 'node:path/posix'
 import { fileURLToPath } from 'node:url'
 import { renderLogsAndMetrics } from './logs-and-metrics.js'
 import { buildPropsTable } from './props-table.js'
@@ -20,15 +19,6 @@ function renderPageWithTables(file: string, tables: Readonly<Record<string, read
   return page
 }
 
-/**
- * The index already has the format of https://llmstxt.org, apart from its title, its summary and the base of its links.
- */
-function renderLlmsText(): string {
-  return readFileSync(new URL('../docs/README.md', import.meta.url), 'utf8')
-    .replace(/^# .+\n\n/, '# Outbox Relay\n\n> ')
-    .replaceAll(/\]\((.+?)\)/g, (_, link: string) => `](${path.join('docs', link)})`)
-}
-
 /** Returns the text of each generated page by its path. */
 export const generatedPages = (): Readonly<Record<string, string>> => ({
   'docs/reference/configuration.md': renderPageWithTables(
@@ -37,7 +27,6 @@ export const generatedPages = (): Readonly<Record<string, string>> => ({
   ),
   'docs/reference/construct.md': renderPageWithTables('docs/reference/construct.md', { props: buildPropsTable() }),
   'docs/reference/logs-and-metrics.md': renderLogsAndMetrics(),
-  'llms.txt': renderLlmsText(),
 })
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
