@@ -27,6 +27,7 @@ import { documentSql } from '../../support/database/outbox-sql.js'
 import { delivered } from '../../support/database/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, released } from './released.js'
+import { shouldTestAllReleases } from './releases.js'
 
 export function convergenceRig(
   engine: EngineName,
@@ -140,21 +141,24 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
-  test('events survive an upgrade from schema version 8 and a rerun of the old migrator', async () => {
-    const { migrate: migrateTo8 } = await loadRelease('9c13445')
-    const schema = newSchema()
-    expect(await migrateTo8(database, context(schema))).toMatchObject({ schemaVersion: 8 })
-    await write(schema)
+  test.runIf(shouldTestAllReleases)(
+    'events survive an upgrade from schema version 8 and a rerun of the old migrator',
+    async () => {
+      const { migrate: migrateTo8 } = await loadRelease('9c13445')
+      const schema = newSchema()
+      expect(await migrateTo8(database, context(schema))).toMatchObject({ schemaVersion: 8 })
+      await write(schema)
 
-    expect(await converge(schema, dataApi)).toMatchObject({ schemaVersion })
-    expect((await migrateTo8(database, context(schema))).applied).toEqual([])
+      expect(await converge(schema, dataApi)).toMatchObject({ schemaVersion })
+      expect((await migrateTo8(database, context(schema))).applied).toEqual([])
 
-    await write(schema)
-    expect(await query(`SELECT status FROM ${schema}.status`)).toEqual([{ status: 'pending' }, { status: 'pending' }])
-    expect(await doctor(schema)).toMatchObject({ ok: true })
-  })
+      await write(schema)
+      expect(await query(`SELECT status FROM ${schema}.status`)).toEqual([{ status: 'pending' }, { status: 'pending' }])
+      expect(await doctor(schema)).toMatchObject({ ok: true })
+    },
+  )
 
-  test.each(['9c13445', '095ff58'] as const)(
+  test.each(shouldTestAllReleases ? (['9c13445', '095ff58'] as const) : (['095ff58'] as const))(
     'the upgrade script from release %s leaves nothing for the migrator to apply',
     async (commit) => {
       const schema = newSchema()
