@@ -28,10 +28,10 @@ export function isLookupPending({ node }: IConstruct): boolean {
  * pending.
  */
 export function replacePendingLookups<Props>(scope: IConstruct, props: Props): Props {
-  return isLookupPending(scope) ? (replaceDummies('', props) as Props) : props
+  return isLookupPending(scope) ? (replacePlaceholders('', props) as Props) : props
 }
 
-function replaceDummies(key: string, value: unknown): unknown {
+function replacePlaceholders(key: string, value: unknown): unknown {
   if (isDummy(value)) {
     return findPlaceholder(key, value)
   }
@@ -41,7 +41,7 @@ function replaceDummies(key: string, value: unknown): unknown {
   }
 
   if (Array.isArray(value)) {
-    return value.map((item) => replaceDummies(key, item))
+    return value.map((item) => replacePlaceholders(key, item))
   }
   if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) {
     return value
@@ -49,7 +49,7 @@ function replaceDummies(key: string, value: unknown): unknown {
 
   const entries = Object.entries(value).map(([name, item]) => [
     isDummy(name) ? buildPlaceholderName(name) : name,
-    replaceDummies(name, item),
+    replacePlaceholders(name, item),
   ])
   return Object.fromEntries(entries.filter(([, item]) => item !== undefined))
 }

@@ -34,8 +34,8 @@ export async function publishBatches(
         const batchResults = await publishBisecting({ publish }, batch, () => true, keys)
         for (const [index, message] of batch.entries()) {
           const result = batchResults[index]
-          const isConfined = result?.kind === 'destination-fault' && isPartitionError(result.code, partition)
-          resultsByMessage.set(message, isConfined ? { ...result, kind: 'refused' } : result)
+          const isPartitionFault = result?.kind === 'destination-fault' && isPartitionError(result.code, partition)
+          resultsByMessage.set(message, isPartitionFault ? { ...result, kind: 'refused' } : result)
         }
       })
     }),

@@ -33,7 +33,7 @@ export interface DemoResult {
   readonly broken: readonly string[]
 }
 
-interface Scene extends DemoOptions {
+interface DemoContext extends DemoOptions {
   readonly stack: LocalStack
   readonly database: PlainSql
   readonly shop: Shop
@@ -108,12 +108,12 @@ async function run(options: DemoOptions): Promise<DemoResult | undefined> {
   }
 }
 
-async function runScenario(scene: Scene): Promise<DemoResult | undefined> {
-  const { trouble, say, stop, database, shop, orders, outageSeconds = OUTAGE_SECONDS } = scene
+async function runScenario(context: DemoContext): Promise<DemoResult | undefined> {
+  const { trouble, say, stop, database, shop, orders, outageSeconds = OUTAGE_SECONDS } = context
   if (orders !== 1) {
-    await followOrder(scene)
+    await followOrder(context)
   } // Warm up the relay.
-  const { sql, message, tookMs } = await followOrder(scene)
+  const { sql, message, tookMs } = await followOrder(context)
   say(`\nTo place an order, the shop runs this transaction:\n\n${indent(sql)}\n`)
   say(`${tookMs} ms after the COMMIT, another service receives this from SQS:\n\n${indent(message)}\n`)
 
@@ -132,14 +132,14 @@ async function runScenario(scene: Scene): Promise<DemoResult | undefined> {
     const selling = shop.open(
       orders === undefined ? undefined : { orders, seconds: outageSeconds + AROUND_OUTAGE_SECONDS, stop },
     )
-    await (trouble === 'bad-day' ? simulateOutageAndCrash(scene, printProgress) : simulateMessageLoss(scene))
+    await (trouble === 'bad-day' ? simulateOutageAndCrash(context, printProgress) : simulateMessageLoss(context))
     if (orders !== undefined) {
       await selling
     }
 
     await shop.close()
-    await waitForOrders(scene, 0)
-    await waitForReceipts(scene)
+    await waitForOrders(context, 0)
+    await waitForReceipts(context)
   } finally {
     progressController.abort()
     await progressLoop
@@ -173,7 +173,7 @@ async function reportProgress(
 }
 
 /** Places an order and waits for its message. */
-async function followOrder({ shop, consumer, stop }: Scene) {
+async function followOrder({ shop, consumer, stop }: DemoContext) {
   const previous = consumer.last()
   const sql = await shop.placeOrder()
   const committedMs = performance.now()
@@ -198,41 +198,41 @@ async function followOrder({ shop, consumer, stop }: Scene) {
 }
 
 /** Simulates an SQS outage followed by a relay crash. */
-async function simulateOutageAndCrash(scene: Scene, printProgress: (text: string) => void): Promise<void> {
-  const { stack, stop } = scene
+async function simulateOutageAndCrash(context: DemoContext, printProgress: (text: string) => void): Promise<void> {
+  const { stack, stop } = context
   const wait = (seconds: number) => systemClock.sleep(seconds * 1000, stop)
   await wait(3)
 
   const outageStartMs = performance.now()
   takeQueueDown(stack)
   printProgress('SQS is down. The shop keeps selling.')
-  await wait(scene.outageSeconds ?? OUTAGE_SECONDS)
+  await wait(context.outageSeconds ?? OUTAGE_SECONDS)
 
   stack.faults.clear()
   printProgress('SQS is back.')
-  const outage = await waitForOrders(scene, outageStartMs)
+  const outage = await waitForOrders(context, outageStartMs)
   printProgress(`All orders have arrived. The longest delay was ${outage.seconds.toFixed(1)} s.`)
 
   await wait(2)
   const killedAtMs = performance.now()
   // Don't wait if the number of orders is fixed because they may all be delivered already.
-  const inFlightCount = await killRelay(stack, scene.orders === undefined ? ARRIVAL_MS : 0, stop)
+  const inFlightCount = await killRelay(stack, context.orders === undefined ? ARRIVAL_MS : 0, stop)
   printProgress(`The relay was killed with ${pluralize(inFlightCount, 'event')} in flight. A new relay is starting.`)
 
-  await waitForOrders(scene, killedAtMs) // Wait for the events that were in flight.
-  const { late, seconds } = await waitForOrders(scene, killedAtMs) // Then wait for the orders queued behind them.
+  await waitForOrders(context, killedAtMs) // Wait for the events that were in flight.
+  const { late, seconds } = await waitForOrders(context, killedAtMs) // Then wait for the orders queued behind them.
   printProgress(
     `Those events arrived. ${pluralize(late, 'order')} from the same customers arrived up to ${seconds.toFixed(1)} s late. Other customers were not affected.`,
   )
 }
 
-async function simulateMessageLoss({ stack, stop }: Scene): Promise<void> {
+async function simulateMessageLoss({ stack, stop }: DemoContext): Promise<void> {
   loseMessages(stack)
   await systemClock.sleep(3_000, stop)
 }
 
 /** Waits until all orders written between `sinceMs` and now have arrived, or until no more are expected. */
-async function waitForOrders({ database, shop, consumer, orders, stop }: Scene, sinceMs: number): Promise<Waits> {
+async function waitForOrders({ database, shop, consumer, orders, stop }: DemoContext, sinceMs: number): Promise<Waits> {
   const startedMs = performance.now()
   for (;;) {
     const waits = readWaits(shop, consumer, sinceMs, startedMs)
@@ -252,7 +252,7 @@ async function waitForOrders({ database, shop, consumer, orders, stop }: Scene, 
 }
 
 /** Waits for the relay to record every delivery, which can happen after the consumer receives the message. */
-async function waitForReceipts({ database, stop }: Scene): Promise<void> {
+async function waitForReceipts({ database, stop }: DemoContext): Promise<void> {
   const startedMs = performance.now()
   for (;;) {
     const { written, delivered } = await countOrders(database)

@@ -21,7 +21,7 @@ export function computeNextBatchSize(size: number, durationMs: number): number {
 }
 
 /** A batch ran into a service's lock and is rolled back to avoid a deadlock. */
-class GaveWay extends Error {
+class LockConflict extends Error {
   constructor(readonly nextSize: number) {
     super('a batch was rolled back because an open transaction holds a lock')
   }
@@ -42,7 +42,7 @@ export async function withoutWaiting<Result>(
     return await work()
   } catch (error) {
     throw error instanceof SqlError && error.kind === 'rolled-back' && size > 1
-      ? new GaveWay(Math.ceil(size / 2))
+      ? new LockConflict(Math.ceil(size / 2))
       : error
   }
 }
@@ -55,7 +55,7 @@ export async function retryWithSmallerBatch<Result>(
   try {
     return await batch(size)
   } catch (error) {
-    if (error instanceof GaveWay) {
+    if (error instanceof LockConflict) {
       return retryWithSmallerBatch(error.nextSize, batch)
     }
     throw error

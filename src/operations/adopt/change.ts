@@ -130,8 +130,8 @@ export const isSameMark = (adoption: Adoption, { definition }: AdoptionRecord): 
 function checkMarkIsSafe(adoption: Adoption, previousRecord: AdoptionRecord | undefined): void {
   const isInstalled =
     previousRecord !== undefined && previousRecord.state !== 'undone' && isSameMark(adoption, previousRecord)
-  if (adoption.markFlaw !== undefined && !isInstalled) {
-    throw new ConfigurationError('--mark', adoption.markFlaw)
+  if (adoption.markProblem !== undefined && !isInstalled) {
+    throw new ConfigurationError('--mark', adoption.markProblem)
   }
 
   const isAccepted = (name: string): boolean =>

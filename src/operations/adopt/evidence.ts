@@ -65,25 +65,25 @@ export async function reviewAutomaticMappings(
 
     const hasOtherKey = table.key.length > 0 && table.key.join() !== column.name
     const sql = /^[a-z_]+$/.test(column.name) ? column.name : mapped.sql
-    const uniqueWith = findUniqueKeyPartners(engine, table, constraints, column)
+    const uniqueWith = findOtherKeyColumns(engine, table, constraints, column)
     const finding = applyFieldRules(field, { engine, column, sql, uniqueWith, hasOtherKey, timeZone, sample })
 
     const fallback = field === 'id' && hasOtherKey ? mapIdFromKey(engine, table) : []
     const isMapped =
-      requiredFields.includes(field) || (wasMapped(previousRecord, mapped, fallback) ?? finding?.loses !== true)
+      requiredFields.includes(field) || (wasMapped(previousRecord, mapped, fallback) ?? finding?.losesEvents !== true)
     fields.push(...(isMapped ? [mapped] : fallback))
     if (finding === undefined && isMapped) {
       continue
     }
 
     const outcome = isMapped
-      ? finding?.loses === true && !requiredFields.includes(field)
+      ? finding?.losesEvents === true && !requiredFields.includes(field)
         ? STILL_MAPPED_NOTE
         : ''
       : describeFallback(fallback)
     const problem = finding?.problem ?? 'matches a field name, but rerunning the command keeps the saved mapping'
     warnings.push(
-      `Column ${column.name} ${problem}.${outcome} ${suggestMapping(field, column, finding?.instead, fallback)}`,
+      `Column ${column.name} ${problem}.${outcome} ${suggestMapping(field, column, finding?.suggestion, fallback)}`,
     )
   }
 
@@ -92,15 +92,15 @@ export async function reviewAutomaticMappings(
 
 interface Finding {
   readonly problem: string
-  readonly loses: boolean
-  readonly instead: string | undefined
+  readonly losesEvents: boolean
+  readonly suggestion: string | undefined
 }
 
 function applyFieldRules(field: EventField, evidence: Evidence): Finding | undefined {
-  for (const { fields, finds, loses = false, instead } of fieldRules) {
-    const problem = fields.includes(field) && finds(evidence)
+  for (const { fields, findProblem, losesEvents = false, suggestExpression } of fieldRules) {
+    const problem = fields.includes(field) && findProblem(evidence)
     if (problem !== false) {
-      return { problem, loses, instead: instead?.(evidence) }
+      return { problem, losesEvents, suggestion: suggestExpression?.(evidence) }
     }
   }
   return undefined
@@ -135,14 +135,14 @@ const describeFallback = ([key]: readonly MappedField[]): string =>
 function suggestMapping(
   field: EventField,
   column: SourceColumn,
-  instead: string | undefined,
+  suggestion: string | undefined,
   [key]: readonly MappedField[],
 ): string {
   const formatFlag = (value: string): string =>
     `--map ${/^\w+$/.test(value) ? `${field}=${value}` : quoteForShell(`${field}=${value}`)}`
   const fallbackValue = key === undefined ? 'NULL' : key.isExpression ? key.sql : key.columns.join()
   const choices = [
-    ...(instead === undefined ? [] : [`${formatFlag(instead)} to convert it`]),
+    ...(suggestion === undefined ? [] : [`${formatFlag(suggestion)} to convert it`]),
     `${formatFlag(column.name)} to use it unchanged`,
     requiredFields.includes(field) ? `--map ${field}=<expression>` : `${formatFlag(fallbackValue)} to ignore it`,
   ]
@@ -153,12 +153,12 @@ function suggestMapping(
 const quoteForShell = (value: string): string => (/^[\w '(),:=+/-]+$/.test(value) ? `"${value}"` : shellQuote(value))
 
 /** Warns about placeholder payloads even with an explicit mapping because the trigger never sees a later UPDATE. */
-function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
-  if (odd === 0 || 2 * odd < rows) {
+function findPlaceholders({ rows, suspicious }: ColumnSample): readonly string[] {
+  if (suspicious === 0 || 2 * suspicious < rows) {
     return []
   }
   return [
-    `The payload is empty in ${odd} of ${pluralize(rows, 'row')} checked. Only inserts are forwarded. If the service inserts a ` +
+    `The payload is empty in ${suspicious} of ${pluralize(rows, 'row')} checked. Only inserts are forwarded. If the service inserts a ` +
       'placeholder and fills it in with an UPDATE, consumers get the placeholder, so do not adopt this table.',
   ]
 }
@@ -167,7 +167,7 @@ function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
  * Returns the other columns in each unique key that includes `column`. Ignores indexes that don't guarantee uniqueness
  * across the table: single-partition indexes and partial indexes that exclude non-null values.
  */
-function findUniqueKeyPartners(
+function findOtherKeyColumns(
   engine: AdoptionEngine,
   table: SourceTable,
   constraints: readonly TableConstraint[],
@@ -225,7 +225,7 @@ function buildSuspiciousValueSql(context: AdoptionContext, field: EventField): s
   return field === 'payload' ? "payload IN ('[]', '{}')" : 'false'
 }
 
-const EMPTY_SAMPLE: ColumnSample = { rows: 0, filled: 0, distinct: 0, refused: 0, reason: null, odd: 0 }
+const EMPTY_SAMPLE: ColumnSample = { rows: 0, filled: 0, distinct: 0, refused: 0, reason: null, suspicious: 0 }
 
 const buildConstantField = (field: EventField, sql: string): MappedField => ({
   field,
@@ -249,7 +249,7 @@ async function readSample(
   const sql = `SELECT COUNT(*) AS total, COUNT(${value}) AS filled,
       COUNT(DISTINCT CASE WHEN ${value} <> '' THEN ${engine.digest(value)} END) AS different,
       COUNT(problem) AS refused, MIN(problem) AS reason,
-      COUNT(CASE WHEN problem IS NOT NULL THEN NULL WHEN ${buildSuspiciousValueSql(context, mapped.field)} THEN 1 END) AS odd
+      COUNT(CASE WHEN problem IS NOT NULL THEN NULL WHEN ${buildSuspiciousValueSql(context, mapped.field)} THEN 1 END) AS suspicious
     FROM (
       SELECT ${value}, ${engine.findRowProblem(schema)} AS problem
       FROM (
@@ -269,7 +269,7 @@ async function readSample(
       distinct: integer(row, 'different'),
       refused: integer(row, 'refused'),
       reason: textOrNull(row, 'reason'),
-      odd: integer(row, 'odd'),
+      suspicious: integer(row, 'suspicious'),
     }
   } catch (error) {
     if (error instanceof ConfigurationError || (error instanceof SqlError && isPermissionDenied(error))) {

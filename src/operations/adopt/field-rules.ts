@@ -15,7 +15,7 @@ export interface ColumnSample {
   /** An example reason for a rejected value. */
   readonly reason: string | null
   /** The number of valid but suspicious values: future times, unknown destinations or empty payloads. */
-  readonly odd: number
+  readonly suspicious: number
 }
 
 export interface Evidence {
@@ -36,11 +36,11 @@ export interface FieldRule {
   /**
    * True if the mapping would lose events or refuse every row. This prevents mapping an optional field automatically.
    */
-  readonly loses?: true
+  readonly losesEvents?: true
   /** Returns the problem as text that follows "Column <name>", or false if the rule doesn't apply. */
-  readonly finds: (evidence: Evidence) => string | false
+  readonly findProblem: (evidence: Evidence) => string | false
   /** Suggests an expression to use instead. */
-  readonly instead?: (evidence: Evidence) => string
+  readonly suggestExpression?: (evidence: Evidence) => string
 }
 
 const textFields: readonly EventField[] = [
@@ -61,16 +61,18 @@ const allButId: readonly EventField[] = [
 
 const isTime = ({ kind }: SourceColumn): boolean => kind === 'instant' || kind === 'time'
 const isUnique = ({ uniqueWith }: Pick<Evidence, 'uniqueWith'>): boolean =>
-  uniqueWith.some((partners) => partners.length === 0)
+  uniqueWith.some((otherColumns) => otherColumns.length === 0)
 
 /**
  * Returns whether a column is unique enough for an ID. Time columns in a unique key are ignored because partitioning by
  * time requires them.
  */
 const isUniqueId = ({ column, uniqueWith }: Evidence): boolean =>
-  column.isSerial || /uuid/i.test(column.defaultSql ?? '') || uniqueWith.some((partners) => partners.every(isTime))
+  column.isSerial ||
+  /uuid/i.test(column.defaultSql ?? '') ||
+  uniqueWith.some((otherColumns) => otherColumns.every(isTime))
 
-const formatKeyPartners = ({ uniqueWith }: Evidence): string =>
+const formatOtherKeyColumns = ({ uniqueWith }: Evidence): string =>
   (uniqueWith[0] ?? []).map(({ name }) => name).join(' and ')
 const formatShare = (count: number, { rows }: ColumnSample): string => `${count} of ${pluralize(rows, 'row')} checked`
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal|[-+]00:00)$/i
@@ -79,25 +81,25 @@ const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal|[-+]00:00)$/i
 export const fieldRules: readonly FieldRule[] = [
   {
     fields: ['id'],
-    loses: true,
-    finds: ({ column, uniqueWith, sample }) =>
+    losesEvents: true,
+    findProblem: ({ column, uniqueWith, sample }) =>
       (column.isNullable || !isUnique({ uniqueWith })) &&
       sample.distinct < sample.rows &&
       `is empty or duplicated in ${formatShare(sample.rows - sample.distinct, sample)}. Consumers skip events with duplicate IDs`,
   },
   {
     fields: ['id'],
-    loses: true,
-    finds: (evidence) =>
+    losesEvents: true,
+    findProblem: (evidence) =>
       !isUniqueId(evidence) &&
       evidence.hasOtherKey &&
       evidence.uniqueWith.length > 0 &&
-      `is unique only in combination with ${formatKeyPartners(evidence)}. Consumers skip events with duplicate IDs`,
+      `is unique only in combination with ${formatOtherKeyColumns(evidence)}. Consumers skip events with duplicate IDs`,
   },
   {
     fields: ['id'],
-    loses: true,
-    finds: (evidence) =>
+    losesEvents: true,
+    findProblem: (evidence) =>
       !isUniqueId(evidence) &&
       evidence.hasOtherKey &&
       evidence.column.isNullable &&
@@ -106,46 +108,46 @@ export const fieldRules: readonly FieldRule[] = [
   },
   {
     fields: ['idempotency_key'],
-    loses: true,
-    finds: (evidence) =>
+    losesEvents: true,
+    findProblem: (evidence) =>
       !isUnique(evidence) &&
-      `${evidence.uniqueWith.length > 0 ? `is unique only in combination with ${formatKeyPartners(evidence)}` : 'has no unique index'}, ` +
+      `${evidence.uniqueWith.length > 0 ? `is unique only in combination with ${formatOtherKeyColumns(evidence)}` : 'has no unique index'}, ` +
         'and rows with a duplicate key would not be sent',
   },
   {
     fields: textFields,
-    loses: true,
-    finds: ({ column, sample }) =>
+    losesEvents: true,
+    findProblem: ({ column, sample }) =>
       column.kind === 'binary' &&
       sample.filled === 0 &&
       'contains binary data, and rows that are not valid UTF-8 would be refused',
-    instead: ({ engine, sql }) => engine.fromBinaryUuid(sql),
+    suggestExpression: ({ engine, sql }) => engine.fromBinaryUuid(sql),
   },
   {
     fields: ['headers'],
-    loses: true,
-    finds: ({ column }) =>
+    losesEvents: true,
+    findProblem: ({ column }) =>
       (column.kind === 'integer' || isTime(column) || /hstore$|\[]$/.test(column.type)) &&
       `has type ${column.type}, and a row would be refused unless the value is a JSON object`,
   },
   {
     fields: ['available_at'],
-    loses: true,
-    finds: ({ column }) =>
+    losesEvents: true,
+    findProblem: ({ column }) =>
       /^'?(?:infinity|9999-|0000-)/.test(column.defaultSql ?? '') &&
       `has the default ${column.defaultSql}, so rows that use the default would never be sent`,
   },
   {
     fields: ['payload'],
-    finds: ({ sample }) =>
+    findProblem: ({ sample }) =>
       sample.reason === PAYLOAD_NOT_JSON &&
       `is not JSON in ${formatShare(sample.refused, sample)}. Rows with invalid values are refused`,
-    instead: ({ engine, sql }) => engine.toBytes(sql),
+    suggestExpression: ({ engine, sql }) => engine.toBytes(sql),
   },
   {
     fields: allButId,
-    loses: true,
-    finds: ({ sample }) =>
+    losesEvents: true,
+    findProblem: ({ sample }) =>
       sample.refused > 0 &&
       sample.refused >= sample.filled &&
       sample.filled > 0 &&
@@ -153,70 +155,70 @@ export const fieldRules: readonly FieldRule[] = [
   },
   {
     fields: allButId,
-    finds: ({ sample }) =>
+    findProblem: ({ sample }) =>
       sample.refused > 0 &&
       `is invalid in ${formatShare(sample.refused, sample)} (${sample.reason}). Rows with invalid values are refused`,
   },
   {
     fields: ['id'],
-    finds: (evidence) =>
+    findProblem: (evidence) =>
       !isUniqueId(evidence) && evidence.hasOtherKey && 'has no unique index. Consumers skip events with duplicate IDs',
   },
   {
     fields: ['event_type', 'payload'],
-    finds: ({ column }) =>
+    findProblem: ({ column }) =>
       (column.kind === 'integer' || isTime(column)) && `has type ${column.type}, so consumers get only that value`,
   },
   {
     fields: ['payload'],
-    finds: ({ column }) =>
+    findProblem: ({ column }) =>
       column.kind === 'binary' && 'contains binary data, so consumers get {"base64":"…"}, even if the bytes are JSON',
-    instead: ({ engine, sql }) => engine.asText('event_type', 'binary', sql),
+    suggestExpression: ({ engine, sql }) => engine.asText('event_type', 'binary', sql),
   },
   {
     fields: ['event_version'],
-    finds: (evidence) =>
-      evidence.uniqueWith.some((partners) => partners.length > 0) &&
-      `is unique in combination with ${formatKeyPartners(evidence)}, so it looks like a sequence number. This field is meant for the payload's schema version`,
+    findProblem: (evidence) =>
+      evidence.uniqueWith.some((otherColumns) => otherColumns.length > 0) &&
+      `is unique in combination with ${formatOtherKeyColumns(evidence)}, so it looks like a sequence number. This field is meant for the payload's schema version`,
   },
   {
     fields: ['event_version'],
-    finds: ({ column, sample }) =>
+    findProblem: ({ column, sample }) =>
       column.kind !== 'integer' &&
       sample.filled === 0 &&
       `has type ${column.type}, and a row is refused unless the value is an integer`,
   },
   {
     fields: ['destination'],
-    finds: ({ sample }) =>
-      sample.odd > 0 &&
-      `does not match a configured destination in ${formatShare(sample.odd, sample)}. These events would stay queued instead of being routed`,
+    findProblem: ({ sample }) =>
+      sample.suspicious > 0 &&
+      `does not match a configured destination in ${formatShare(sample.suspicious, sample)}. These events would stay queued instead of being routed`,
   },
   {
     fields: ['destination'],
-    finds: ({ sample }) =>
+    findProblem: ({ sample }) =>
       sample.filled === 0 &&
       'has no values yet. It overrides the routes, and an event waits unless its value is a configured destination',
   },
   {
     fields: ['available_at', 'created_at'],
-    finds: ({ column, timeZone }) =>
+    findProblem: ({ column, timeZone }) =>
       column.kind === 'time' &&
       !UTC.test(timeZone) &&
       !/utc/i.test(column.defaultSql ?? '') &&
       `has no time zone, so it is interpreted as UTC, but the database time zone is ${timeZone}. Local times would be off by hours`,
-    instead: ({ engine, sql, timeZone }) => engine.fromLocalTime(sql, timeZone),
+    suggestExpression: ({ engine, sql, timeZone }) => engine.fromLocalTime(sql, timeZone),
   },
   {
     fields: ['available_at'],
-    finds: ({ sample }) =>
-      sample.odd > 0 &&
-      `is in the future in ${formatShare(sample.odd, sample)}. These events are scheduled and sent without their ordering key`,
+    findProblem: ({ sample }) =>
+      sample.suspicious > 0 &&
+      `is in the future in ${formatShare(sample.suspicious, sample)}. These events are scheduled and sent without their ordering key`,
   },
   {
     fields: ['created_at'],
-    finds: ({ sample }) =>
-      sample.odd > 0 &&
-      `is in the future in ${formatShare(sample.odd, sample)}, so it may be a local time that is interpreted as UTC`,
+    findProblem: ({ sample }) =>
+      sample.suspicious > 0 &&
+      `is in the future in ${formatShare(sample.suspicious, sample)}, so it may be a local time that is interpreted as UTC`,
   },
 ]

@@ -15,7 +15,7 @@ import type {
 } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { boolean, single } from '../../store/shared/row.js'
-import { findRowFlaw, readsColumn } from './probe.js'
+import { findRowProblem, readsColumn } from './probe.js'
 import { findReferencedColumns, findColumn } from './sql-text.js'
 
 /** A table's constraints and generated columns, along with the columns that a mark changes. */
@@ -80,7 +80,7 @@ export async function planMark(
   marking: Marking,
   run: RunSql,
   mark: readonly MarkAssignment[],
-): Promise<Pick<Adoption, 'markConstraints' | 'generated' | 'markFlaw'>> {
+): Promise<Pick<Adoption, 'markConstraints' | 'generated' | 'markProblem'>> {
   const markConstraints: MarkConstraint[] = []
   for (const constraint of findAffectedConstraints(marking)) {
     const { kind, name } = constraint
@@ -101,14 +101,14 @@ export async function planMark(
       ? [{ target, sql, columns: findColumns(marking, sql), isExpression: true }]
       : []
   })
-  return { markConstraints, generated, markFlaw: await findMarkFlaw(marking, run, mark) }
+  return { markConstraints, generated, markProblem: await findMarkProblem(marking, run, mark) }
 }
 
 /**
  * Finds marks that a trigger can't safely apply. MySQL assigns the AUTO_INCREMENT value and partition after BEFORE
  * triggers run.
  */
-async function findMarkFlaw(
+async function findMarkProblem(
   marking: Marking,
   run: RunSql,
   mark: readonly MarkAssignment[],
@@ -122,9 +122,9 @@ async function findMarkFlaw(
   }
 
   for (const { sql } of mark.filter((assignment) => !LITERAL.test(assignment.sql))) {
-    const flaw = await findRowFlaw(marking, run, sql)
-    if (flaw !== undefined) {
-      return `--mark ${flaw}`
+    const problem = await findRowProblem(marking, run, sql)
+    if (problem !== undefined) {
+      return `--mark ${problem}`
     }
   }
 

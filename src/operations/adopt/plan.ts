@@ -20,7 +20,7 @@ import { isSameMark } from './change.js'
 import { reviewAutomaticMappings } from './evidence.js'
 import { mapFields, parseMap, parseMark, suggestColumn } from './mapping.js'
 import { planMark, readMarking } from './mark.js'
-import { findRowFlaw, probe } from './probe.js'
+import { findRowProblem, probe } from './probe.js'
 import { findColumn, splitSql, unquoteIdentifier } from './sql-text.js'
 import { findLateValues, planWhere, tryWhere } from './where.js'
 
@@ -192,9 +192,9 @@ async function withKind(context: AdoptionContext, table: SourceTable, mapped: Ma
     : mapped.kind
 
   const runSeparately: RunSql = (statement) => probe(context, table, flag, (run) => run(statement))
-  const flaw = isExpression ? await findRowFlaw({ engine: context.engine, table }, runSeparately, sql) : undefined
-  if (flaw !== undefined) {
-    throw new ConfigurationError('--map', `${flag} ${flaw}`)
+  const problem = isExpression ? await findRowProblem({ engine: context.engine, table }, runSeparately, sql) : undefined
+  if (problem !== undefined) {
+    throw new ConfigurationError('--map', `${flag} ${problem}`)
   }
 
   if (field.endsWith('_at') && !['instant', 'time', 'text'].includes(kind)) {

@@ -78,7 +78,7 @@ async function isValidOnRow(
 }
 
 /** Returns the reason a trigger can't evaluate an expression, if any. Callers prefix it with the option name. */
-export async function findRowFlaw(source: Source, run: RunSql, sql: string): Promise<string | undefined> {
+export async function findRowProblem(source: Source, run: RunSql, sql: string): Promise<string | undefined> {
   if (await isValidOnRow(source, run, sql)) {
     return undefined
   }

@@ -14,7 +14,7 @@ import { integer, single, text } from '../../store/shared/row.js'
 import { shellQuote } from '../format/escape.js'
 import { pluralize } from '../format/text.js'
 import { sampleSql } from './evidence.js'
-import { findRowFlaw, probe, readsColumn } from './probe.js'
+import { findRowProblem, probe, readsColumn } from './probe.js'
 import { findReferencedColumns, findColumn, splitSql } from './sql-text.js'
 
 /**
@@ -48,9 +48,9 @@ export async function planWhere(
   })
 
   const runSeparately: RunSql = (statement) => probe(context, table, '--where', (run) => run(statement))
-  const flaw = await findRowFlaw({ engine, table }, runSeparately, sql)
-  if (flaw !== undefined) {
-    throw new ConfigurationError('--where', `--where ${flaw}`)
+  const problem = await findRowProblem({ engine, table }, runSeparately, sql)
+  if (problem !== undefined) {
+    throw new ConfigurationError('--where', `--where ${problem}`)
   }
 
   const where = { sql, columns: findReferencedColumns(engine.name, table.columns, sql), isExpression: true }

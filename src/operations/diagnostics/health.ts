@@ -95,7 +95,7 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   yield { name: 'clock', ok: Math.abs(skewMs) <= MAX_SKEW_MS, skewMs }
 
   const { triggerOn, orphans, oldestTransactionSeconds, deadRows } = await readQueueHealth(database, schema)
-  yield { name: 'trigger', ok: triggerOn, fix: reports.cures(schema).trigger }
+  yield { name: 'trigger', ok: triggerOn, fix: reports.getFixes(schema).trigger }
   yield { name: 'orphans', ok: orphans === 0, events: orphans }
   yield { name: 'vacuum', ok: oldestTransactionSeconds <= MAX_TRANSACTION_SECONDS, oldestTransactionSeconds, deadRows }
 

@@ -186,7 +186,7 @@ export const reports: Engine['reports'] = {
     repeatable: true,
   }),
 
-  cures: () => ({ trigger: 'as the master user, run outbox migrate' }),
+  getFixes: () => ({ trigger: 'as the master user, run outbox migrate' }),
 
   now: () => ({ sql: `SELECT ${milliseconds('UTC_TIMESTAMP(3)', 'now_ms')}`, repeatable: true }),
 }

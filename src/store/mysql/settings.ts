@@ -16,7 +16,7 @@ interface Requirement {
   /** This SQL condition is true if the session does not meet the requirement. */
   readonly violatedIf: string
   /** Text to add after the value in the message, if the value is only a problem in some circumstances. */
-  readonly circumstance?: string
+  readonly condition?: string
   /** What can go wrong. Only set for recommendations. */
   readonly risk?: string
   readonly allowed: string
@@ -35,7 +35,7 @@ const sessionRequirements: readonly Requirement[] = [
   {
     setting: 'binlog_format',
     violatedIf: `@@log_bin AND @@binlog_format <> 'ROW'`,
-    circumstance: ' while the binary log is on',
+    condition: ' while the binary log is on',
     allowed: 'ROW',
   },
   // With autocommit disabled globally, claims would never commit. Disabling it only for a session is fine because
@@ -79,9 +79,9 @@ const recommendations: readonly Requirement[] = [
 ]
 
 /** Returns a SQL expression for the message about a violated requirement, which is NULL if the requirement is met. */
-function buildViolationSql({ setting, violatedIf, circumstance = '', risk, allowed }: Requirement): string {
+function buildViolationSql({ setting, violatedIf, condition = '', risk, allowed }: Requirement): string {
   const advice = risk === undefined ? `and must be ${allowed}: set it` : `so ${risk}: set it to ${allowed}`
-  const fix = `${circumstance}, ${advice} in the parameter group`
+  const fix = `${condition}, ${advice} in the parameter group`
   return `IF(${violatedIf}, CONCAT('${setting} is ', CONVERT(@@${setting} USING utf8mb4), '${fix}'), NULL)`
 }
 

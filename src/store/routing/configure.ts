@@ -108,8 +108,8 @@ async function wakeUnroutedAhead(database: SqlDatabase, schema: string, options?
   }
 
   const batchEvents = options?.pageRows ?? WAKE_BATCH_EVENTS
-  const isAsleep = `q.destination = '' AND q.next_at IS NULL AND q.failed_at IS NULL`
-  const sleepingEvents = (await countInPages(database, schema, isAsleep, options)).get('') ?? 0
+  const isParkedSql = `q.destination = '' AND q.next_at IS NULL AND q.failed_at IS NULL`
+  const sleepingEvents = (await countInPages(database, schema, isParkedSql, options)).get('') ?? 0
   if (sleepingEvents < batchEvents) {
     return
   }

@@ -141,7 +141,7 @@ export interface Adoption {
   /** The generated columns that the trigger computes to check the mark. */
   readonly generated: readonly MarkAssignment[]
   /** Why the --mark assignments are unsafe regardless of constraints, if they are. */
-  readonly markFlaw?: string | undefined
+  readonly markProblem?: string | undefined
   readonly pending: PendingRows | undefined
 }
 

@@ -32,12 +32,12 @@ export function OutcomeSummary({
 
     const startedAtMs = Date.now()
     let timer: ReturnType<typeof setTimeout> | undefined
-    let isCancelled = false
+    let isCanceled = false
 
     const refresh = async () => {
       try {
         const { answer } = await call('outcome', { requests })
-        if (isCancelled) {
+        if (isCanceled) {
           return
         }
 
@@ -49,12 +49,12 @@ export function OutcomeSummary({
           return
         }
       } catch (failure) {
-        if (!isCancelled) {
+        if (!isCanceled) {
           setError(getErrorMessage(failure))
         }
       }
 
-      if (isCancelled) {
+      if (isCanceled) {
         return
       }
       if (Date.now() - startedAtMs > POLL_DURATION_MS) {
@@ -66,7 +66,7 @@ export function OutcomeSummary({
 
     void refresh()
     return () => {
-      isCancelled = true
+      isCanceled = true
       clearTimeout(timer)
     }
   }, [isSent, isWatching, requests])

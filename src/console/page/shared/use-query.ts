@@ -33,7 +33,7 @@ export function useQuery<Name extends CallName>(
     let isLoading = false
     // A call already in flight when a refresh is requested may return data from before the user's action.
     let isOutdated = false
-    let isCancelled = false
+    let isCanceled = false
     let cooldownUntilMs = 0
 
     const refresh = async (): Promise<void> => {
@@ -46,13 +46,13 @@ export function useQuery<Name extends CallName>(
       const startedAtMs = Date.now()
       try {
         const { answer } = await call(name, request)
-        if (isCancelled) {
+        if (isCanceled) {
           return
         }
         setReply({ key, answer })
         setFailure(undefined)
       } catch (error) {
-        if (!isCancelled) {
+        if (!isCanceled) {
           setFailure({ key, error: getErrorMessage(error) })
         }
       } finally {
@@ -60,7 +60,7 @@ export function useQuery<Name extends CallName>(
         const durationMs = Date.now() - startedAtMs
         cooldownUntilMs =
           durationMs < SLOW_CALL_MS ? 0 : Date.now() + Math.min(COOLDOWN_FACTOR * durationMs, MAX_COOLDOWN_MS)
-        if (isOutdated && !isCancelled) {
+        if (isOutdated && !isCanceled) {
           void refresh()
         }
       }
@@ -75,7 +75,7 @@ export function useQuery<Name extends CallName>(
     const unsubscribe = onRefresh(() => void refresh())
 
     return () => {
-      isCancelled = true
+      isCanceled = true
       clearInterval(timer)
       unsubscribe()
     }
