@@ -1,7 +1,7 @@
 import { logCatalog } from '../src/telemetry/logs.js'
 import { processMetricCatalog } from '../src/telemetry/process-metrics.js'
 import { prometheusMetrics, prometheusName } from '../src/telemetry/prometheus.js'
-import { metricCatalog, metricNamespace } from '../src/telemetry/metrics.js'
+import { metricCatalog, type MetricDefinition, metricNamespace } from '../src/telemetry/metrics.js'
 
 /** Generates docs/reference/logs-and-metrics.md, which settings-table.ts writes. */
 export function renderLogsAndMetrics(): string {
@@ -22,13 +22,13 @@ export function renderLogsAndMetrics(): string {
     '',
     '## Metrics',
     '',
-    `CloudWatch metrics are published in the \`${metricNamespace}\` namespace, with the installation name as the \`service\` dimension. Some also have a \`destination\` dimension. CloudWatch charges for each hour that a metric receives data. Metrics marked "Always" are emitted even when the outbox is idle.`,
+    `CloudWatch metrics are published in the \`${metricNamespace}\` namespace, with the installation name as the \`service\` dimension. Some also have a \`destination\` or \`consumer\` dimension. CloudWatch charges for each hour that a metric receives data. Metrics marked "Always" are emitted even when the outbox is idle.`,
     '',
-    '| Metric | Unit | Function | Per destination | Emitted | Description |',
+    '| Metric | Unit | Function | Per | Emitted | Description |',
     '| --- | --- | --- | --- | --- | --- |',
     ...Object.entries(metricCatalog).map(
-      ([name, { unit, emittedBy, byDestination, whenIdle, meaning }]) =>
-        `| \`${name}\` | ${unit} | ${emittedBy} | ${byDestination ? 'Yes' : ''} | ${whenIdle ? 'Always' : 'On occurrence'} | ${meaning} |`,
+      ([name, { unit, emittedBy, whenIdle, meaning, ...definition }]) =>
+        `| \`${name}\` | ${unit} | ${emittedBy} | ${formatDimension(definition)} | ${whenIdle ? 'Always' : 'On occurrence'} | ${meaning} |`,
     ),
     '',
     '## Prometheus',
@@ -37,7 +37,7 @@ export function renderLogsAndMetrics(): string {
     '',
     `The metric names are based on the CloudWatch names: ${prometheusMetrics.map((name) => `\`${prometheusName(name)}\``).join(', ')}.`,
     '',
-    'All of these metrics are gauges with an `installation` label. The backlog age also has a `destination` label. Results are cached for 15 s regardless of how many servers scrape the endpoint. If the database is unavailable, the scrape fails and `up` is 0. Scraping prevents the cluster from auto-pausing.',
+    'All of these metrics are gauges with an `installation` label. The backlog age also has a `destination` label, and missed events have a `consumer` label. Results are cached for 15 s regardless of how many servers scrape the endpoint. If the database is unavailable, the scrape fails and `up` is 0. Scraping prevents the cluster from auto-pausing.',
     '',
     '[A relay process](process.md) serves the same gauges, plus `outbox_destinations_missing` and the following process metrics:',
     '',
@@ -48,4 +48,14 @@ export function renderLogsAndMetrics(): string {
     ),
     '',
   ].join('\n')
+}
+
+function formatDimension({
+  byDestination,
+  byConsumer,
+}: Pick<MetricDefinition, 'byDestination' | 'byConsumer'>): string {
+  if (byDestination) {
+    return 'Destination'
+  }
+  return byConsumer === true ? 'Consumer' : ''
 }

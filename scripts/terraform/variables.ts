@@ -20,7 +20,16 @@ export interface Variable extends Pick<StackSetting, 'schema' | 'doc' | 'default
  * The module has no canary or dashboard, always migrates, and takes a list of alarm topics. `relay` is split into
  * variables.
  */
-const EXCLUDED_KEYS = new Set(['schemaManagement', 'canary', 'canaryMinutes', 'dashboard', 'relay', 'alarms.topicArn'])
+const EXCLUDED_KEYS = new Set([
+  'schemaManagement',
+  'canary',
+  'canaryMinutes',
+  'dashboard',
+  'relay',
+  'alarms.topicArn',
+  'alarms.consumers',
+  'alarms.missedAfterSeconds',
+])
 
 /** The module doesn't support the `on-demand` profile or its longer schedule intervals. */
 const NARROWED_SCHEMAS: Readonly<Record<string, z.ZodType>> = {

@@ -5,6 +5,7 @@ export interface Sample {
   readonly name: MetricName
   readonly value: number
   readonly destination?: string | undefined
+  readonly consumer?: string | undefined
 }
 
 /** The metrics that can be read from the database. The others are only available from the running functions. */
@@ -44,8 +45,12 @@ export function formatPrometheusSamples(samples: readonly Sample[], installation
     .map((name) => {
       const series = samples
         .filter((sample) => sample.name === name)
-        .map(({ destination, value }) => ({
-          labels: { installation, ...(destination === undefined ? {} : { destination }) },
+        .map(({ destination, consumer, value }) => ({
+          labels: {
+            installation,
+            ...(destination === undefined ? {} : { destination }),
+            ...(consumer === undefined ? {} : { consumer }),
+          },
           value,
         }))
       return formatMetricFamily(prometheusName(name), { type: 'gauge', help: metricCatalog[name].meaning }, series)

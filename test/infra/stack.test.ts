@@ -88,6 +88,7 @@ describe('the Lambda functions', () => {
       failedRetentionSeconds: 2_592_000,
     })
     expect(parseSettings(monitorSettings, getFunctionEnvironment(template, functions.monitor))).toEqual({
+      watchedConsumers: [],
       ...buildDatabaseSettings(userSecretArn('Monitor')),
       deployedDestinations: Object.keys(destinations),
       backlogAgeSeconds: null,

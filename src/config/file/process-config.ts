@@ -1,3 +1,4 @@
+import type { ExpectedConsumers } from '../../core/model/expected-consumers.js'
 import type { Route } from '../../core/model/route.js'
 import {
   type Destination,
@@ -5,6 +6,7 @@ import {
   type Destinations,
   getDestinationKind,
 } from '../../destinations/kinds.js'
+import { resolveExpectedConsumers } from '../expected-consumers.js'
 import { parseSettings } from '../parse.js'
 import { throwConfigError } from '../problem.js'
 import { type ResolvedTuning, resolveTuning } from '../relay-tuning.js'
@@ -22,6 +24,8 @@ export interface ProcessSettings extends ResolvedTuning {
   readonly routes: readonly Route[]
   /** The backlog alarm threshold, or null if the file omits it. Only used to detect drift from the database. */
   readonly backlogAgeSeconds: number | null
+  /** The consumers to check for missed events, or null if the file declares none. */
+  readonly expectedConsumers: ExpectedConsumers | null
   /** The file's stack-only properties. Includes `cluster`, even though the process can use it to connect. */
   readonly stackProperties: readonly string[]
   readonly profile: 'continuous'
@@ -65,6 +69,7 @@ export function parseProcessConfig(value: unknown): ProcessConfig {
     ),
     routes,
     backlogAgeSeconds: config.alarms?.backlogAgeSeconds ?? null,
+    expectedConsumers: resolveExpectedConsumers(config.alarms),
     stackProperties: findStackProperties(config),
     profile: 'continuous',
     ...resolveRetention(config),

@@ -1,13 +1,17 @@
-import type { LogFields, LogMessage, MetricName, Telemetry } from '../../../src/core/ports/index.js'
+import type { LogFields, LogMessage, MetricDimensions, MetricName, Telemetry } from '../../../src/core/ports/index.js'
 
 /** Records metrics and logs for assertions. */
 export class RecordingTelemetry implements Telemetry {
-  readonly metrics: { readonly name: MetricName; readonly value: number; readonly destination: string | undefined }[] =
-    []
+  readonly metrics: {
+    readonly name: MetricName
+    readonly value: number
+    readonly destination: string | undefined
+    readonly consumer?: string
+  }[] = []
   readonly logs: { readonly message: LogMessage; readonly fields: LogFields }[] = []
 
-  metric(name: MetricName, value: number, dimensions?: { readonly destination?: string }): void {
-    this.metrics.push({ name, value, destination: dimensions?.destination })
+  metric(name: MetricName, value: number, dimensions?: MetricDimensions): void {
+    this.metrics.push({ name, value, destination: undefined, ...dimensions })
   }
 
   log(message: LogMessage, fields: LogFields = {}): void {
