@@ -4,8 +4,8 @@ route:
   routes:
     - matchers: ['alertname =~ "Outbox.+"']
       receiver: outbox-slack
-      # Create one incident per group so that one destination's outage doesn't hide another.
-      group_by: [alertname, installation, destination]
+      # Create one incident per group so that a problem with one destination or consumer doesn't hide another.
+      group_by: [alertname, installation, destination, consumer]
       group_wait: 30s
       group_interval: 1m
       routes:

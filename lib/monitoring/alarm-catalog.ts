@@ -48,6 +48,13 @@ export const alarmCatalog = {
       'They will not be delivered until you requeue them',
     firstCommand: status,
   },
+  missedEvents: {
+    section: 'Missed events',
+    meaning:
+      'consumer <consumer> has not recorded events that the relay delivered, or its inbox cannot be checked. ' +
+      "Check the consumer's queue, dead-letter queue and subscription, fix the cause, and replay the events before their retention period expires",
+    firstCommand: status,
+  },
   refusedRows: {
     section: 'Refused rows',
     meaning:

@@ -31,6 +31,7 @@ const relayAlarms = Object.keys(alarmCatalog).filter(
     name !== 'consumerLag' &&
     name !== 'deadLetters' &&
     name !== 'droppedEvents' &&
+    name !== 'missedEvents' &&
     name !== 'debeziumLogDown' &&
     !name.startsWith('replicationSlot') &&
     !onDemandAlarms.some((alarmName) => alarmName === name),
@@ -223,8 +224,8 @@ describe('the dashboard', () => {
       ]) => [Namespace, MetricName, ...Dimensions.flatMap(({ Name, Value }) => [Name, String(Value)])].join(' '),
     )
     const all = new Set([...graphedMetrics, ...alarmMetrics].map((metric) => metric.split(' ').sort().join(' ')))
-    const missing = Object.entries(metricCatalog).flatMap(([name, { byDestination, emittedBy }]) => {
-      if (debeziumMetrics.includes(name) || name === 'WakeUpsFailed') {
+    const missing = Object.entries(metricCatalog).flatMap(([name, { byDestination, byConsumer, emittedBy }]) => {
+      if (debeziumMetrics.includes(name) || name === 'WakeUpsFailed' || byConsumer === true) {
         return []
       }
       const metricDestinations = emittedBy === 'canary' ? ['bus'] : destinations

@@ -53,3 +53,12 @@ test('the metrics server reads the database at most every 15 s and returns 503 i
     await server.stop()
   }
 })
+
+it('labels missed events with their consumer, and adds no zero for them', () => {
+  const samples = withZeros([{ name: 'MissedEvents', value: 3, consumer: 'shop/stock' }])
+
+  expect(formatPrometheusSamples(samples, 'orders').match(/^outbox_missed_events.*/gm)).toEqual([
+    'outbox_missed_events{installation="orders",consumer="shop/stock"} 3',
+  ])
+  expect(formatPrometheusSamples(withZeros([]), 'orders')).not.toContain('outbox_missed_events')
+})
