@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { serveMetrics } from '../../../src/cli/commands/metrics.js'
 import { metricCatalog } from '../../../src/telemetry/metrics.js'
-import { formatPrometheusSamples } from '../../../src/telemetry/prometheus.js'
+import { formatPrometheusSamples, withZeros } from '../../../src/telemetry/prometheus.js'
 import type { MetricName } from '../../../src/core/ports/index.js'
 import { parsePrometheus } from '../../support/telemetry/prometheus.js'
 
@@ -54,7 +54,7 @@ test('the metrics server reads the database at most every 15 s and returns 503 i
   }
 })
 
-it('labels missed events with their consumer, and adds no zero for them', () => {
+test('missed events are labeled with their consumer, and have no series without one', () => {
   const samples = withZeros([{ name: 'MissedEvents', value: 3, consumer: 'shop/stock' }])
 
   expect(formatPrometheusSamples(samples, 'orders').match(/^outbox_missed_events.*/gm)).toEqual([

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { MetricSums } from '../../rigs/chaos/metrics.js'
+import { emittedValues } from '../../support/deployment/alarm-evaluator.js'
 import { createPowertoolsTelemetry, type InvocationTelemetry } from '../../../src/telemetry/powertools-telemetry.js'
 
 describe('CloudWatch embedded metrics', () => {
@@ -36,6 +37,19 @@ describe('CloudWatch embedded metrics', () => {
     expect(lines).toHaveLength(5)
     expect(sumMetrics().get('DeliveryLatency')).toBe(50)
     expect(sumMetrics().get('Retried')).toBe(100)
+  })
+
+  it('are kept apart for each consumer, even if a destination has the same name', () => {
+    telemetry.metric('MissedEvents', 3, { consumer: 'orders' })
+    telemetry.metric('MissedEvents', 0, { consumer: 'email' })
+    recordDelivery(7)
+    telemetry.flush()
+
+    expect(emittedValues(lines).map(({ name, dimensions, value }) => ({ name, dimensions, value }))).toEqual([
+      { name: 'MissedEvents', dimensions: { service: 'orders', consumer: 'orders' }, value: 3 },
+      { name: 'MissedEvents', dimensions: { service: 'orders', consumer: 'email' }, value: 0 },
+      { name: 'DeliveryLatency', dimensions: { service: 'orders', destination: 'orders' }, value: 7 },
+    ])
   })
 
   it('are not written if none were recorded', () => {
