@@ -10,7 +10,9 @@ import {
   type OutboxOptions,
   type PrunableInbox,
 } from '../../../src/client/drivers/exports.js'
+import type { EraseOptions } from '../../../src/client/erasure/erase-events.js'
 import type { ServedDataApi } from '../../support/database/data-api.js'
+import { testPrintedErrors } from './printed-errors-contract.js'
 
 /** One library, as a service uses it. */
 export interface DriverUnderTest<Tx> {
@@ -19,6 +21,8 @@ export interface DriverUnderTest<Tx> {
   /** Runs `work` using the library's transaction API. */
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
   run(tx: Tx, sql: string): Promise<unknown>
+  /** This is set if the entry point supports erasure. */
+  readonly eraseEvents?: (options: EraseOptions) => Promise<unknown>
   /** Objects that a caller might mistake for a transaction and that the driver can recognize. */
   readonly nonTransactions: readonly unknown[]
   /** The library runs statements after its rollback, on a connection that the inbox cannot close. */
@@ -161,6 +165,8 @@ export function describeDriver<Tx>(
       await expect(placed).rejects.toBeInstanceOf(Error)
       expect(await count('orders')).toBe(0)
     })
+
+    testPrintedErrors(database, driver)
 
     test('the error for a missing inbox table explains how to create it', async () => {
       const misconfigured = driver.createInbox({ schema: 'elsewhere' })

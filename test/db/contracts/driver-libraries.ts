@@ -12,6 +12,7 @@ export const dataApiDriver = (database: onDataApi.DataApiDatabase): DriverUnderT
   createInbox: (options) => onDataApi.createInbox({ database, ...options }),
   transaction: (work) => database.transaction(work, { maxAttempts: 1 }),
   run: (tx, sql) => tx.execute(sql),
+  eraseEvents: (options) => onDataApi.eraseEvents(database, options),
   nonTransactions: [database],
 })
 

@@ -50,6 +50,7 @@ const mysql2Driver = (database: Pool): DriverUnderTest<Connection> => ({
     }
   },
   run: (tx, sql) => tx.query(sql),
+  eraseEvents: (options) => onMysql2.eraseEvents(database.promise(), options),
   nonTransactions: [database.promise(), idle],
 })
 describeDriver('mysql2', asRoot, mysql2Driver(pool), { rowOptions: buildDriverVariants(changedPools, mysql2Driver) })

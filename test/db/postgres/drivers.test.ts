@@ -61,6 +61,7 @@ const pgDriver = (driverPool: pg.Pool): DriverUnderTest<pg.ClientBase> => ({
     }
   },
   run: (tx, sql) => tx.query(sql),
+  eraseEvents: (options) => onPg.eraseEvents(driverPool, options),
   nonTransactions: [driverPool, idle],
 })
 describeDriver('pg', server.db, pgDriver(pool), { rowOptions: buildDriverVariants(changedPools, pgDriver) })
