@@ -7,6 +7,7 @@ import type { Shop, ShopEvent } from './shop.js'
 
 export const GUIDE = 'guide/change-destinations.md'
 export const MOVE_SECTION = `${GUIDE}#Move an event type to another consumer`
+export const CONNECTION_SECTION = `${GUIDE}#Change how a consumer is connected`
 
 export type Source = 'bus' | 'ordered'
 

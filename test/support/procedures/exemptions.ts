@@ -5,11 +5,7 @@ type Exemption = { readonly commands: readonly string[] } & ({ readonly test: st
 
 /** Sections with commands that aren't covered by any row. */
 export const exemptions: Readonly<Record<string, Exemption>> = {
-  // These need CloudFormation or Kafka.
-  'guide/change-destinations.md#Replace a bus or topic': {
-    test: 'test/db/stack-changes.test.ts',
-    commands: ['outbox resume --destination bus --reason "subscribed"'],
-  },
+  // These need Kafka.
   "guide/kafka.md#Replace Debezium's outbox router": {
     test: 'test/external/debezium-router.test.ts',
     commands: [

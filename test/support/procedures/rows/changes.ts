@@ -29,7 +29,7 @@ export const changeRows: readonly Row[] = [
           [/Deploy the outbox/, deployOutbox],
           [/Deploy \[the consumer/, () => (shop.consumer('accounting').isRunning = true)],
           // The rows for repair-a-consumer.md cover earlier events.
-          [/pause its topic/, nothing],
+          [/pause that topic/, nothing],
           [/replay them/, nothing],
         ],
         intended: ({ n, type, consumers }) =>
@@ -114,29 +114,6 @@ export const changeRows: readonly Row[] = [
           [/stop the consumer/, () => (warehouse.isRunning = false)],
           [/Deploy the fix/, () => deploySubscriber(shop, 'warehouse', { OrderPlaced: 'apply', OrderPaid: 'apply' })],
           [/start the consumer/, () => (warehouse.isRunning = true)],
-        ],
-      }
-    },
-  },
-  {
-    title: 'a queue with unread messages is replaced',
-    section: `${GUIDE}#Replace a queue`,
-    cause(shop) {
-      const stock = shop.consumer('stock')
-      stock.isRunning = false
-      const replaceQueue = async () => {
-        stock.isRunning = false
-        await shop.work()
-        await shop.targets.deleteQueue('stock')
-        await shop.targets.createQueue('stock')
-        stock.isRunning = true
-      }
-
-      return {
-        values: { '<name>': 'bus' },
-        prose: [
-          [/are empty/, () => (stock.isRunning = true)],
-          [/Deploy the new queue/, replaceQueue],
         ],
       }
     },

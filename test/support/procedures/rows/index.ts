@@ -2,6 +2,7 @@ import type { Row } from '../row.js'
 import { actionRows } from './actions.js'
 import { adoptionRows } from './adoption.js'
 import { changeRows } from './changes.js'
+import { connectionRows } from './connections.js'
 import { consumerRows } from './consumers.js'
 import { destinationRows } from './destinations.js'
 import { mistakeRows } from './mistakes.js'
@@ -16,6 +17,7 @@ export const rows: readonly Row[] = [
   ...wrongReplayRows,
   ...consumerRows,
   ...changeRows,
+  ...connectionRows,
   ...moveRows,
   ...mistakeRows,
   ...adoptionRows,

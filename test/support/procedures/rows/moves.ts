@@ -1,20 +1,25 @@
-// Moves an event type from `former` to `successor`.
+// Moves an event type from `former` to `successor`, or a consumer from the bus to the topic.
 import { expect } from 'vitest'
 import { fillInPlaceholders } from '../../commands/manual-steps.js'
 import {
   addSubscriber,
+  CONNECTION_SECTION,
   deploySubscriber,
   IDLE,
+  limitToTypes,
   MOVE_SECTION,
+  readMoveSection,
   type Source,
   splitBetweenConsumers,
 } from '../event-types.js'
+import { parseSectionCommands } from '../manual.js'
 import { type Incident, nothing, type Reader, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 
 interface Move {
   readonly from: Source
-  readonly to: Source
+  /** `successor` is a queue that the relay sends to directly. */
+  readonly to: Source | 'successor'
   readonly deployedFirst: 'former' | 'successor'
 }
 
@@ -29,14 +34,28 @@ async function prepareMove(shop: Shop, { from, to, deployedFirst }: Move, route:
   await shop.targets.setEvents('mail', otherTypes)
 
   const former = await addSubscriber(shop, 'former', from, { [TYPE]: 'apply' })
-  await addSubscriber(shop, 'successor', to, IDLE)
+  if (to === 'successor') {
+    // The queue exists before its consumer does, and has no filter.
+    await shop.deploy({ successor: await shop.targets.fifoQueue('successor') })
+    shop.consumer('successor').isRunning = false
+  } else {
+    await addSubscriber(shop, 'successor', to, IDLE)
+  }
   const split = splitBetweenConsumers(shop, TYPE)
   await shop.work()
   former.isRunning = false
 
+  const deployFormer = () => deploySubscriber(shop, 'former', IDLE)
+  const deploySuccessor = async () => {
+    shop.consumer('successor').isRunning = true
+    if (to !== 'successor') {
+      await deploySubscriber(shop, 'successor', { [TYPE]: 'apply' })
+    }
+  }
   const deployBoth = async () => {
-    for (const name of deployedFirst === 'former' ? ['former', 'successor'] : ['successor', 'former']) {
-      await deploySubscriber(shop, name, name === 'former' ? IDLE : { [TYPE]: 'apply' })
+    const deployments = deployedFirst === 'former' ? [deployFormer, deploySuccessor] : [deploySuccessor, deployFormer]
+    for (const deploy of deployments) {
+      await deploy()
       await shop.work()
     }
   }
@@ -52,6 +71,7 @@ async function prepareMove(shop: Shop, { from, to, deployedFirst }: Move, route:
     prose: [
       [/are empty/, () => (former.isRunning = true)],
       [/Deploy both consumers/, deployBoth],
+      [/remove `<old>` from the route/, () => shop.deploy({}, { [TYPE]: [to] })],
     ],
     // Replay only what the old consumer applied. A wider replay would hide dropped events by delivering them again.
     afterwards: () =>
@@ -60,13 +80,16 @@ async function prepareMove(shop: Shop, { from, to, deployedFirst }: Move, route:
   } satisfies Incident
 }
 
+const findMoveCommand = (words: string) =>
+  parseSectionCommands(readMoveSection()).find(({ code }) => code.includes(words))!
+
 /** Makes the bus fall behind, using a pause to simulate an outage. Returns the step that waits for the guide's query. */
 async function delayBus(shop: Shop) {
   const { query } = shop.database
   await shop.run('outbox pause --destination bus --reason "it is down"')
 
-  return async ({ commands }: Reader) => {
-    const { code } = commands.find((command) => command.code.includes('SELECT COUNT'))!
+  return async () => {
+    const { code } = findMoveCommand('SELECT COUNT')
     const sql = fillInPlaceholders(code, { old: 'bus', new: 'ordered', 'event type': TYPE })
     const countRemaining = async () => Number((await query<{ remaining: unknown }>(sql))[0]!.remaining)
 
@@ -106,6 +129,49 @@ export const moveRows: readonly Row[] = [
       const route = ['bus', 'ordered'] as const
       const move = await prepareMove(shop, { from: 'bus', to: 'ordered', deployedFirst: 'successor' }, route)
       return { ...move, prose: [...move.prose, [/outbox reroute/, nothing], [/SELECT COUNT/, await delayBus(shop)]] }
+    },
+  },
+  {
+    title: 'an event type moves from a bus to a queue that is a destination',
+    section: MOVE_SECTION,
+    async cause(shop) {
+      const move = await prepareMove(shop, { from: 'bus', to: 'successor', deployedFirst: 'successor' }, ['bus'])
+      const addQueue = () => shop.deploy({}, { [TYPE]: ['bus', 'successor'] })
+      return { ...move, prose: [...move.prose, [/deploy the outbox/, addQueue]] }
+    },
+  },
+  {
+    title: 'a consumer is reconnected from a lagging bus to a topic',
+    section: CONNECTION_SECTION,
+    only: /^outbox resume/,
+    async cause(shop) {
+      await shop.deploy({}, { [TYPE]: ['bus', 'ordered'] })
+      shop.traffic = [...shop.traffic, { type: TYPE, key: 'order-1' }]
+      const { effects } = await addSubscriber(shop, 'warehouse', 'bus', { [TYPE]: 'apply' })
+      const waitForBus = await delayBus(shop)
+
+      const pauseBoth = async ({ run }: Reader) => {
+        await run(findMoveCommand('pause --destination <new>').code)
+        await waitForBus()
+        await run(findMoveCommand('pause --destination <old>').code)
+      }
+      const changeSource = async () => {
+        await shop.targets.disableRule('warehouse', 'bus')
+        await shop.work()
+        const warehouse = await addSubscriber(shop, 'warehouse', 'ordered', { [TYPE]: 'apply' })
+        warehouse.effects = effects
+      }
+
+      return {
+        values: { '<old>': 'bus', '<new>': 'ordered', '<name>': ['bus', 'ordered'] },
+        prose: [
+          [/steps 1 to 3 of \[Move an event type/, pauseBoth],
+          [/are empty/, nothing],
+          [/Deploy every affected stack/, changeSource],
+          [/Check that every queue is subscribed/, nothing],
+        ],
+        intended: limitToTypes('warehouse', TYPE),
+      }
     },
   },
 ]
