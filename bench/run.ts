@@ -4,7 +4,7 @@ import { cpus, loadavg } from 'node:os'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { renderChart } from './support/chart.js'
 import { formatResultsTable, checkGuarantees, type SuiteResult } from './support/report.js'
-import { withTools } from './support/run.js'
+import { withTools } from '../test/rigs/tools.js'
 import type { Suite } from './support/suite.js'
 
 interface Options {

@@ -4,7 +4,7 @@ import { runCli } from '../../src/cli/main.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { fakeTerminal } from '../../test/support/commands/fake-terminal.js'
 import { engineTitles } from '../support/outboxes.js'
-import { withTools } from '../support/run.js'
+import { withTools } from '../../test/rigs/tools.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import {
   addedCpu,

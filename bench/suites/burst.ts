@@ -5,7 +5,7 @@ import { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { startDeployment } from '../support/deployment.js'
 import { formatNumber } from '../support/report.js'
-import { withTools, type BenchTools } from '../support/run.js'
+import { withTools, type BenchTools } from '../../test/rigs/tools.js'
 import { until, type StartStack } from '../support/stack.js'
 import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
 

@@ -10,7 +10,7 @@ import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { percentile } from '../support/statistics.js'
 import { DESTINATION, engineTitles, PAYLOAD } from '../support/outboxes.js'
-import { withTools } from '../support/run.js'
+import { withTools } from '../../test/rigs/tools.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import { type Client, type Service, startService } from '../support/transactions.js'
 

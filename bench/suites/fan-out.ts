@@ -5,7 +5,7 @@ import { limitCpuTime } from '../support/cpu-share.js'
 import { CALL_MS, forkRelay, NEVER } from '../support/handlers.js'
 import { startMockQueues } from '../support/mock-queues.js'
 import { buildOrderPayload } from '../support/order-payload.js'
-import { withTools } from '../support/run.js'
+import { withTools } from '../../test/rigs/tools.js'
 import { startBenchStack, type BenchStack } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 

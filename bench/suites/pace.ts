@@ -4,7 +4,7 @@ import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { countPeakInWindow } from '../support/statistics.js'
 import { DESTINATION, buildSeriesSql } from '../support/outboxes.js'
 import { startRelayProcesses } from '../support/relay-processes.js'
-import { listen, withTools, type BenchTools } from '../support/run.js'
+import { listen, withTools, type BenchTools } from '../../test/rigs/tools.js'
 import { startBenchStack, until } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 

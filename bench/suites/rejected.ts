@@ -11,7 +11,7 @@ import {
   type RejectingReceiver,
 } from '../support/rejecting-receivers.js'
 import { startRelayProcesses } from '../support/relay-processes.js'
-import { withTools, type BenchTools } from '../support/run.js'
+import { withTools, type BenchTools } from '../../test/rigs/tools.js'
 import { startBenchStack, until, type BenchStack } from '../support/stack.js'
 import { interleave, type Result, type Suite, type SuiteContext } from '../support/suite.js'
 

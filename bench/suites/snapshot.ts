@@ -9,7 +9,7 @@ import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
 import { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { connectPostgres, DESTINATION, install, PAYLOAD } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
-import { withTools, type BenchTools } from '../support/run.js'
+import { withTools, type BenchTools } from '../../test/rigs/tools.js'
 import { until } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 

@@ -4,7 +4,7 @@ import * as pgDriver from '../../src/client/drivers/pg.js'
 import type { Outbox } from '../../src/client/writer/outbox.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { engineTitles, PAYLOAD } from '../support/outboxes.js'
-import { withTools } from '../support/run.js'
+import { withTools } from '../../test/rigs/tools.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import {
   addedCpu,

@@ -5,7 +5,7 @@ import { holdToCpuShare } from './cpu-share.js'
 import { CALL_MS } from './handlers.js'
 import type { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { DESTINATION, buildSeriesSql, PAYLOAD } from './outboxes.js'
-import type { BenchTools } from './run.js'
+import type { BenchTools } from '../../test/rigs/tools.js'
 import { startBenchStack, until, type StartStack } from './stack.js'
 
 const ROWS_PER_INSERT = 2000

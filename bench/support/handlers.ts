@@ -9,7 +9,7 @@ import type { LocalStack } from '../../src/local/stack.js'
 import { root } from '../../scripts/build.mjs'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { DESTINATION, install, openOutboxes, RELEASE, type Outboxes, type Schema } from './outboxes.js'
-import { listen, type BenchTools } from './run.js'
+import { listen, type BenchTools } from '../../test/rigs/tools.js'
 import { startBenchStack } from './stack.js'
 
 /** These delays approximate AWS. */

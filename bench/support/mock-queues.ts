@@ -4,7 +4,7 @@ import { json } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createCertificateAuthority } from '../../test/support/network/certificate-authority.js'
 import { REQUEST_MS } from './handlers.js'
-import { listen, type BenchTools } from './run.js'
+import { listen, type BenchTools } from '../../test/rigs/tools.js'
 
 interface SendRequest {
   readonly QueueUrl: string

@@ -8,7 +8,7 @@ import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
-import type { BenchTools } from './run.js'
+import type { BenchTools } from '../../test/rigs/tools.js'
 
 /** The release that the benchmarks use as their baseline. */
 export const RELEASE = { name: '0.1.0', commit: '506ee93' } as const

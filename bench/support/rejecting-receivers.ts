@@ -8,7 +8,7 @@ import { startKafka, type KafkaOptions } from '../../test/support/destinations/k
 import { startRabbitmq } from '../../test/support/destinations/rabbitmq.js'
 import { sqsTarget } from '../../test/rigs/chaos/fan-out/targets.js'
 import { freePort } from '../../test/rigs/deploy-check/ministack.js'
-import { listen, type BenchTools } from './run.js'
+import { listen, type BenchTools } from '../../test/rigs/tools.js'
 
 /** The payloads of the events that a receiver may reject contain this text. */
 export const UNWANTED = 'unwanted'

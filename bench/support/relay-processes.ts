@@ -2,7 +2,7 @@ import type { DestinationConfig } from '../../src/destinations/kinds.js'
 import type { PlainSql } from '../../src/local/server/contract.js'
 import { configure } from '../../src/store/routing/configure.js'
 import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
-import type { BenchTools } from './run.js'
+import type { BenchTools } from '../../test/rigs/tools.js'
 import { until, type BenchStack } from './stack.js'
 
 export interface RelayProcessesOptions {

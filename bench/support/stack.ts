@@ -4,7 +4,7 @@ import { build } from '../../scripts/build.mjs'
 import { createRdsDataClient } from '../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../src/db/data-api/database.js'
 import { startLocalStack, type LocalStack, type LocalStackOptions } from '../../src/local/stack.js'
-import type { BenchTools } from './run.js'
+import type { BenchTools } from '../../test/rigs/tools.js'
 
 export type StartStack = typeof startLocalStack
 

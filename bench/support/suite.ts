@@ -1,5 +1,5 @@
 import { percentile } from './statistics.js'
-import type { BenchTools } from './run.js'
+import type { BenchTools } from '../../test/rigs/tools.js'
 
 export interface Baseline {
   readonly name: string

@@ -9,7 +9,7 @@ import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { buildLambdaEnvironment } from '../../../src/local/lambda/environment.js'
 import { resolveBuiltFile } from '../../../src/local/lambda/package-root.js'
 import { INSTALLATION } from '../../../src/local/setup/database.js'
-import type { BenchTools } from '../../../bench/support/run.js'
+import type { BenchTools } from '../tools.js'
 import { shiftedClock, type Fleet } from './fleet.js'
 
 export interface ProcessFleetOptions {

@@ -1,6 +1,6 @@
 // Runs relays on a local stack, injects faults, and judges what arrives: docs/contributing/chaos.md.
 import { randomInt } from 'node:crypto'
-import type { BenchTools } from '../../../bench/support/run.js'
+import type { BenchTools } from '../tools.js'
 import { runErasure } from './erasure/rig.js'
 import { judge } from './oracles.js'
 import { readChaosOptions, usage } from './options.js'

@@ -1,7 +1,7 @@
 // Helpers shared by the chaos and soak scripts.
 import { createWriteStream } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { withTools, type BenchTools } from '../../../bench/support/run.js'
+import { withTools, type BenchTools } from '../tools.js'
 import type { Interval } from '../ledger/ledger.js'
 
 // The SDK would print seven lines about Node.js 20.

@@ -4,7 +4,7 @@ import pg from 'pg'
 import { loadClient } from '../../../src/destinations/kafka/client.js'
 import { startLocalStack } from '../../../src/local/stack.js'
 import { startKafka } from '../../support/destinations/kafka.js'
-import { withTools } from '../../../bench/support/run.js'
+import { withTools } from '../tools.js'
 
 /** Runs a consumer of the `orders` topic until `signal` aborts. */
 export type KafkaConsumer = (databaseUrl: URL, bootstrapServers: string, signal: AbortSignal) => Promise<void>

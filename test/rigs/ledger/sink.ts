@@ -1,6 +1,6 @@
 import { createServer, type ServerResponse } from 'node:http'
 import { REQUEST_MS } from '../../../bench/support/handlers.js'
-import { listen, type BenchTools } from '../../../bench/support/run.js'
+import { listen, type BenchTools } from '../tools.js'
 import { judgeLedger, type Arrival, type LedgerVerdict } from './ledger.js'
 
 /** `crash` kills the relay that sent the request. `drop-reply` accepts the messages, and then cuts the connection. */

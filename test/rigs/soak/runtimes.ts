@@ -1,5 +1,5 @@
 import { startDeployment } from '../../../bench/support/deployment.js'
-import type { BenchTools } from '../../../bench/support/run.js'
+import type { BenchTools } from '../tools.js'
 import { until } from '../../../bench/support/stack.js'
 import { build } from '../../../scripts/build.mjs'
 import { queueArn } from '../../../src/local/config/resources.js'

@@ -1,4 +1,4 @@
-import type { BenchTools } from '../../../../bench/support/run.js'
+import type { BenchTools } from '../../tools.js'
 import type { LocalDatabaseServer, PlainSql } from '../../../../src/local/server/contract.js'
 import type { EngineName } from '../../../../src/store/shared/engine-name.js'
 import { mysql } from './mysql.js'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { BenchTools } from '../../../../bench/support/run.js'
+import type { BenchTools } from '../../tools.js'
 import { startBenchStack } from '../../../../bench/support/stack.js'
 import { eraseEvents, type DataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { SqlError } from '../../../../src/core/model/errors.js'

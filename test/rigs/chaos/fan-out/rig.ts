@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { configure } from '../../../../src/store/routing/configure.js'
-import type { BenchTools } from '../../../../bench/support/run.js'
+import type { BenchTools } from '../../tools.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
 import { Arrivals, judgeLedger, type LedgerStats } from '../../ledger/ledger.js'
 import { ProcessFleet } from '../process-fleet.js'

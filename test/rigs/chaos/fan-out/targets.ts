@@ -9,7 +9,7 @@ import type { LocalStack } from '../../../../src/local/stack.js'
 import { startKafka } from '../../../support/destinations/kafka.js'
 import { startRabbitmq } from '../../../support/destinations/rabbitmq.js'
 import { startTcpProxy } from '../../../support/network/tcp-proxy.js'
-import type { BenchTools } from '../../../../bench/support/run.js'
+import type { BenchTools } from '../../tools.js'
 
 /** The server behind one destination. */
 export interface Target {

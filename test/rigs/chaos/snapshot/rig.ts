@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { BenchTools } from '../../../../bench/support/run.js'
+import type { BenchTools } from '../../tools.js'
 import { startBenchStack, until, type BenchStack } from '../../../../bench/support/stack.js'
 import { deadlineAfter } from '../../../../src/core/model/deadline.js'
 import { systemClock } from '../../../../src/db/shared/system-clock.js'

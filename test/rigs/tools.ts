@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
-/** Utilities available to a running benchmark. */
+/** Utilities available to a running rig or benchmark. */
 export interface BenchTools {
-  /** Registers a cleanup action that runs regardless of how the benchmark ends. Actions run in reverse order. */
+  /** Registers a cleanup action that runs regardless of how the run ends. Actions run in reverse order. */
   atEnd(action: () => Promise<unknown>): void
   /** Prints a line of progress to stderr. */
   say(line: string): void
@@ -30,7 +30,7 @@ export async function withTools<Value>(name: string, work: (tools: BenchTools) =
   }
 }
 
-/** Listens on a free local port until the benchmark ends. Returns the server's URL. */
+/** Listens on a free local port until the run ends. Returns the server's URL. */
 export async function listen(server: Server, tools: BenchTools): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
   tools.atEnd(() => {
