@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { relayRig } from '../../support/relay/relay.js'
@@ -179,6 +179,36 @@ describe('the end of a relay run', () => {
     await rig.drain({ publishers: { queue } })
     expect(await countDelivered()).toBe(30)
   })
+})
+
+it('an outage updates a queued event only when it is attempted or first parked', async () => {
+  await rig.api.db.query(`
+    CREATE TABLE updated (event_id uuid);
+    CREATE FUNCTION note_update() RETURNS trigger LANGUAGE plpgsql
+      AS $$ BEGIN INSERT INTO public.updated VALUES (NEW.event_id); RETURN NULL; END $$;
+    CREATE TRIGGER note_update AFTER UPDATE ON outbox.queue FOR EACH ROW EXECUTE FUNCTION note_update()`)
+  onTestFinished(async () => {
+    await rig.api.db.query('DROP FUNCTION note_update CASCADE; DROP TABLE updated')
+  })
+
+  const queue = new ScriptedPublisher()
+  const stop = new AbortController()
+  queue.script = (_, request) => {
+    if (request === 20) {
+      stop.abort()
+    }
+    return fault()
+  }
+  await write(400, `'key-' || i % 100`)
+
+  await rig.pass({ publishers: { queue }, settings: { profile: 'continuous' }, stop: stop.signal })
+
+  // Each of the 100 keys has three later events, which are parked at most once.
+  const maxUpdates = queue.requests.flat().length + 100 * 3
+  const updates = await rig.api.db.query('SELECT event_id FROM updated')
+  expect(queue.requests.length).toBeGreaterThanOrEqual(20)
+  expect(updates.length).toBeLessThanOrEqual(maxUpdates)
+  expect(await rig.status(`status = 'pending' AND attempts = 0`)).toHaveLength(400)
 })
 
 it('events are retried without using up attempts if the publisher throws', async () => {

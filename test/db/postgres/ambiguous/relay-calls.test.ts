@@ -1,7 +1,12 @@
+import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, it } from 'vitest'
+import { deadlineAfter } from '../../../../src/core/model/deadline.js'
+import { cleanupPass } from '../../../../src/core/relay/cleanup-pass.js'
+import { systemClock } from '../../../../src/db/shared/system-clock.js'
 import { callFailures } from '../../../support/database/data-api.js'
 import { relayRig } from '../../../support/relay/relay.js'
 import { ScriptedPublisher } from '../../../support/relay/scripted-publisher.js'
+import { RecordingTelemetry } from '../../../support/telemetry/recording-telemetry.js'
 
 // Combines each relay call with each Data API failure mode.
 
@@ -43,4 +48,34 @@ describe.each(['claim', 'payload_chunks', 'settle', 'record_pass'])('a relay wit
     expect(await rig.api.db.query(leftoversSql)).toEqual([{ queue: 0, leases: 0 }])
     expect(await rig.api.db.query('SELECT totals FROM outbox.passes')).toMatchObject([{ totals }])
   })
+})
+
+it('cleanup deletes all expired events and no others if cleanup_batch responses are lost', async () => {
+  await rig.write(`SELECT 'Expired', '{}', NULL, NULL FROM generate_series(1, 35)`)
+  await rig.write(`SELECT 'Recent', '{}', NULL, NULL`)
+  await rig.drain({ publishers: { queue: new ScriptedPublisher() } })
+  await rig.write(`SELECT 'Pending', '{}', NULL, NULL`)
+  await rig.api.db.query(`UPDATE outbox.receipts SET at = at - interval '2 hours'
+    WHERE event_id IN (SELECT id FROM outbox.events WHERE event_type = 'Expired')`)
+  rig.api.inject({ match: '.cleanup_batch(', fault: { kind: 'drop-reply' }, times: 2 })
+
+  const deadline = deadlineAfter(systemClock, 60_000)
+  const totals = await cleanupPass({
+    store: rig.store,
+    id: randomUUID(),
+    retentionSeconds: 3600,
+    maxRows: 10,
+    telemetry: new RecordingTelemetry(),
+    clock: systemClock,
+    deadline,
+    hardDeadline: deadline,
+  })
+
+  // The total doesn't include the two batches whose responses were lost: 35 - 2 * 10.
+  expect(totals).toEqual({ deleted: 15, behind: false })
+  expect(await rig.api.db.query('SELECT event_type FROM outbox.events ORDER BY 1')).toEqual([
+    { event_type: 'Pending' },
+    { event_type: 'Recent' },
+  ])
+  expect(await rig.status()).toMatchObject([{ status: 'delivered' }, { status: 'pending' }])
 })
