@@ -16,8 +16,6 @@ export interface EventResponse {
   readonly kind: 'accepted' | 'refused' | 'missing' | 'whole'
   /** The error code of a rejected entry, or `MISSING_CODE` if the response omits the entry. */
   readonly code: string | null
-  /** Whether the response was sent and accepted another entry in the same request. */
-  readonly besideAccepted: boolean
 }
 
 /** The code that the relay records for an entry that's missing from a response. */
@@ -29,7 +27,6 @@ const EVENT_ID = /"id":"([0-9a-f]{8}-[0-9a-f-]{27})"/
 export function readResponses(exchange: Exchange, atMs: number): readonly EventResponse[] {
   const { call, answer, answered } = exchange
   const verdicts = answered && answer?.status === 200 ? parseVerdicts(exchange) : undefined
-  const accepted = verdicts?.filter((verdict) => verdict === 'accepted').length ?? 0
 
   return parseEntries(call).flatMap(({ text: message, resource }, index): EventResponse[] => {
     const eventId = EVENT_ID.exec(message)?.[1]
@@ -41,18 +38,17 @@ export function readResponses(exchange: Exchange, atMs: number): readonly EventR
     // The "fifo" destination uses the "fifo.fifo" queue.
     const baseResponse = { eventId, destination: resource.replace(/\.fifo$/, ''), atMs, ...replay }
     if (verdicts === undefined) {
-      return [{ ...baseResponse, kind: 'whole', code: null, besideAccepted: false }]
+      return [{ ...baseResponse, kind: 'whole', code: null }]
     }
 
     const verdict = verdicts[index] ?? 'missing'
     if (verdict === 'accepted') {
-      return [{ ...baseResponse, kind: 'accepted', code: null, besideAccepted: accepted > 1 }]
+      return [{ ...baseResponse, kind: 'accepted', code: null }]
     }
-    const besideAccepted = accepted > 0
     if (verdict === 'missing') {
-      return [{ ...baseResponse, kind: 'missing', code: MISSING_CODE, besideAccepted }]
+      return [{ ...baseResponse, kind: 'missing', code: MISSING_CODE }]
     }
-    return [{ ...baseResponse, kind: 'refused', code: verdict.code, besideAccepted }]
+    return [{ ...baseResponse, kind: 'refused', code: verdict.code }]
   })
 }
 

@@ -1,6 +1,6 @@
 import type { QueuedMessage } from '../../rigs/chaos/consumers/effects.js'
 import type { EventResponse } from '../../rigs/chaos/responses.js'
-import type { CommittedEvent, Delivery, Evidence, SettledEvent } from '../../rigs/chaos/evidence.js'
+import type { CommittedEvent, Evidence, SettledEvent } from '../../rigs/chaos/evidence.js'
 import { scenarios } from '../../rigs/chaos/scenarios.js'
 
 export const committed = (id: string, nr: number, options: Partial<CommittedEvent> = {}): CommittedEvent => ({
@@ -18,13 +18,10 @@ export const queued = (effect: string): QueuedMessage => ({ effect, wasDead: fal
 export const settled = (id: string, options: Partial<SettledEvent> = {}): SettledEvent => ({
   id,
   destination: 'queue',
-  atMs: 1000,
   failed: false,
   charged: 0,
   attempts: 0,
   code: 'InternalError',
-  claimedMs: 800,
-  triedMs: null,
   ...options,
 })
 export const response = (eventId: string, options: Partial<EventResponse> = {}): EventResponse => ({
@@ -33,18 +30,10 @@ export const response = (eventId: string, options: Partial<EventResponse> = {}):
   atMs: 900,
   kind: 'refused',
   code: 'InternalError',
-  besideAccepted: true,
   ...options,
 })
-export const accepted = (eventId: string, options: Partial<EventResponse> = {}) =>
+const accepted = (eventId: string, options: Partial<EventResponse> = {}) =>
   response(eventId, { kind: 'accepted', code: null, ...options })
-export const delivery = (id: string, options: Partial<Delivery> = {}): Delivery => ({
-  id,
-  destination: 'queue',
-  atMs: 2000,
-  claimedMs: 1500,
-  ...options,
-})
 
 /**
  * A run without violations. Events a and b share a key. Event c has no key and was also sent to a topic. Event a was
@@ -87,7 +76,6 @@ export const good: Evidence = {
     ['c at queue', 1],
     ['c at topic', 1],
   ]),
-  deliveries: [delivery('c', { atMs: 1000, claimedMs: 800 }), delivery('a'), delivery('b')],
   failed: new Set(['d at queue']),
   abandoned: new Set(),
   released: new Set(),
@@ -99,7 +87,7 @@ export const good: Evidence = {
     settled('d', { failed: true, charged: 1, attempts: 1, code: 'InvalidMessageContents' }),
   ],
   deleted: 0,
-  responses: [response('a'), accepted('c'), response('d', { code: 'InvalidMessageContents', besideAccepted: false })],
+  responses: [response('a'), accepted('c'), response('d', { code: 'InvalidMessageContents' })],
   left: { ready: 0, waiting: 0, parked: 0, blocking: 0, leased: 0, inNoState: 0, inTwoStates: 0 },
   gauges: [{ name: 'FailedEvents', gauge: 1, least: 1, most: 1 }],
   counts: [{ name: 'DeliveryLatency', counted: 3, happened: 3 }],

@@ -93,26 +93,26 @@ describe.each(['sqs', 'sns', 'events'] as const)('the chaos test\'s log of "%s" 
   const forAllEvents = (fields: object) => ids.map((eventId) => ({ eventId, ...commonFields, ...fields }))
 
   it('marks every batch entry as accepted if no fault is injected', async () => {
-    expect(await recordResponses()).toEqual(forAllEvents({ kind: 'accepted', code: null, besideAccepted: true }))
+    expect(await recordResponses()).toEqual(forAllEvents({ kind: 'accepted', code: null }))
   })
 
-  it('notes for a rejected or omitted entry that another entry in its batch was accepted', async () => {
+  it('distinguishes the rejected, accepted and omitted entries of one batch', async () => {
     const responses = await recordResponses(
       { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
       { service: name, match: ids[2], fault: { kind: 'entry-missing' } },
     )
 
     expect(responses).toEqual([
-      { eventId: ids[0], ...commonFields, kind: 'refused', code: 'InternalError', besideAccepted: true },
-      { eventId: ids[1], ...commonFields, kind: 'accepted', code: null, besideAccepted: false },
-      { eventId: ids[2], ...commonFields, kind: 'missing', code: 'UnknownEntry', besideAccepted: true },
+      { eventId: ids[0], ...commonFields, kind: 'refused', code: 'InternalError' },
+      { eventId: ids[1], ...commonFields, kind: 'accepted', code: null },
+      { eventId: ids[2], ...commonFields, kind: 'missing', code: 'UnknownEntry' },
     ])
   })
 
   it('shows no accepted entry in a batch if an error is injected for every entry', async () => {
     const responses = await recordResponses({ service: name, fault: { kind: 'entry-error', code: 'InternalError' } })
 
-    expect(responses).toEqual(forAllEvents({ kind: 'refused', code: 'InternalError', besideAccepted: false }))
+    expect(responses).toEqual(forAllEvents({ kind: 'refused', code: 'InternalError' }))
   })
 
   it.each(['drop-reply', 'reset', 'throttle'] as const)(
@@ -123,7 +123,7 @@ describe.each(['sqs', 'sns', 'events'] as const)('the chaos test\'s log of "%s" 
         { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
       )
 
-      expect(responses).toEqual(forAllEvents({ kind: 'whole', code: null, besideAccepted: false }))
+      expect(responses).toEqual(forAllEvents({ kind: 'whole', code: null }))
     },
   )
 })

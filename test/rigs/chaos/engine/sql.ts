@@ -10,12 +10,8 @@ export interface ChaosSql {
   install(sql: PlainSql, server: Pick<LocalDatabaseServer, 'restart'>): Promise<void>
   /** Returns the statement that creates a user with these roles, which are separated by commas. */
   createUser(name: string, password: string, roles: string): string
-  /** Completes `chaos.claimed` after all activity stops. */
-  readonly gather: string
   /** The commit time of row `w` in microseconds since 1970, or 0 if the database doesn't record it. */
   readonly committedUs: string
-  /** Milliseconds since 1970. */
-  ms(time: string): string
   secondsSince(time: string): string
   /** Whether a row of `outbox.leases` still holds events. */
   readonly holds: string
