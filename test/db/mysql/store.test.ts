@@ -2,14 +2,13 @@ import { randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { checkSchema, readSchemaCheck, schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
 import { writingOn } from '../../../src/store/writing.js'
-import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
+import { describeInstalledStore, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 import { cleanUpOnce } from '../../support/database/queue-rig.js'
 
@@ -55,29 +54,14 @@ describeOutboxStore('MySQL through the Data API', {
   letTimePass,
 })
 
-test('an event whose row was deleted manually is claimed with a null type and payload', async () => {
-  await empty()
-  await write([newEvent()])
-  await api.query(`DELETE FROM ${schema}.events`)
-
-  expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
-})
-
-test('the startup schema check passes only if the schema exists and the user can read it', async () => {
-  const expectation = { relayVersion: '0.6.0-dev', installation: 'orders', schema }
-  expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.6.0', installation: null })
-  expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })
-
-  const elsewhere = { ...expectation, schema: 'nowhere' }
-  expect(await readSchemaCheck(createOutboxStore(database, { schema: 'nowhere' }), elsewhere)).toEqual(
-    checkSchema(null, elsewhere),
-  )
-
-  const unprivilegedStore = createOutboxStore(writer, { schema })
-  expect(await readSchemaCheck(unprivilegedStore, expectation)).toMatchObject({
-    ok: false,
-    reason: expect.stringContaining('outbox_relay') as string,
-  })
+describeInstalledStore({
+  schema,
+  minRelayVersion: '0.6.0',
+  users: { master: database, relay, writer },
+  // MySQL denies access to a missing schema unless the user has global privileges.
+  missingSchemaUser: database,
+  write,
+  empty,
 })
 
 test('a user with only outbox_cleanup can delete unused writer_locks rows', async () => {

@@ -2,13 +2,12 @@ import { randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { checkSchema, readSchemaCheck, schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { eventsByIdempotencyKeyStatement, insertEventsStatement } from '../../../src/store/postgres/writing.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { startTestDataApi } from '../../support/database/data-api.js'
-import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
+import { claimRequest, describeInstalledStore, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
 
 const schema = 'billing'
 const api = await startTestDataApi()
@@ -44,6 +43,15 @@ const letTimePass = async () => {
 
 describeOutboxStore('PostgreSQL through the Data API', { store, write, empty, letTimePass })
 
+describeInstalledStore({
+  schema,
+  minRelayVersion: '0.1.0',
+  users: { master: database, relay, writer },
+  missingSchemaUser: relay,
+  write,
+  empty,
+})
+
 test("a claim returns an event's sequence number exactly even if it exceeds 2^53", async () => {
   await empty()
   await api.db.query(`ALTER SEQUENCE ${schema}.queue_seq RESTART 9007199254740993`)
@@ -59,14 +67,6 @@ test('a payload with an escaped lone surrogate is claimed unchanged', async () =
   await write([newEvent({ payload })])
 
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ payload }] }])
-})
-
-test('an event whose row was deleted manually is claimed with a null type and payload', async () => {
-  await empty()
-  await write([newEvent()])
-  await api.db.query(`DELETE FROM ${schema}.events`)
-
-  expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
 })
 
 test("repeating the writer's INSERT returns no IDs and doesn't duplicate or reorder events", async () => {
@@ -92,21 +92,4 @@ test('a duplicate idempotency key is skipped and resolves to the existing event'
   expect((await writer.execute(eventsByIdempotencyKeyStatement(['once', 'never'], schema))).rows).toMatchObject([
     { idempotency: 'once', id: first.id },
   ])
-})
-
-test('the startup schema check passes only if the schema exists and the user can read it', async () => {
-  const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
-  expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
-  expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })
-
-  const elsewhere = { ...expectation, schema: 'nowhere' }
-  expect(await readSchemaCheck(createOutboxStore(relay, { schema: 'nowhere' }), elsewhere)).toEqual(
-    checkSchema(null, elsewhere),
-  )
-
-  const unprivilegedStore = createOutboxStore(writer, { schema })
-  expect(await readSchemaCheck(unprivilegedStore, expectation)).toMatchObject({
-    ok: false,
-    reason: expect.stringContaining('outbox_relay') as string,
-  })
 })
