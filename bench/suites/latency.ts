@@ -59,7 +59,7 @@ export const suite: Suite = async (context) => {
 
   const common = { measure: 'direct, commit to sink at 20 events/s, p50', unit: 'ms', value: p50.ours }
   return [
-    { ...common, baseline: { name: RELEASE.name, value: p50.released }, target: { atMost: 0.5 } },
+    { ...common, baseline: { name: RELEASE.name, value: p50.released }, target: { atMost: 1.1 } },
     { ...common, baseline: { name: 'graphile-worker', value: p50.graphileWorker } },
     {
       measure: 'CPU of an idle relay and its database sessions',

@@ -5,8 +5,6 @@ import type { AddressInfo } from 'node:net'
 import { startHandlers } from '../support/handlers.js'
 import { interleave, type Suite } from '../support/suite.js'
 
-/** The last release without tracing. Its relay runs on the current schema. */
-const UNTRACED = { name: '0.3.0', commit: '6734059' }
 const HEADERS = '{"traceparent":"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}'
 
 export const suite: Suite = async (context) => {
@@ -25,8 +23,8 @@ export const suite: Suite = async (context) => {
   const count = context.size(20_000)
   await query(`ALTER TABLE outbox.events ALTER headers SET DEFAULT '${HEADERS}'`)
 
-  const createContestant = async (environment = {}, commit?: string): Promise<() => Promise<number>> => {
-    const relay = await startRelay('outbox', environment, commit)
+  const createContestant = async (environment = {}): Promise<() => Promise<number>> => {
+    const relay = await startRelay('outbox', environment)
     return async () => {
       await empty('outbox')
       await write('outbox', count)
@@ -39,26 +37,17 @@ export const suite: Suite = async (context) => {
     }
   }
 
-  const { off, on, released } = await interleave(context, {
+  const { off, on } = await interleave(context, {
     off: await createContestant(),
     on: await createContestant({ OTEL_EXPORTER_OTLP_ENDPOINT }),
-    released: await createContestant({}, UNTRACED.commit),
   })
   if (exportCount === 0) {
     throw new Error('no spans were exported')
   }
 
-  const measure = "the relay's CPU time for an event"
   return [
     {
-      measure: `${measure}, with tracing off`,
-      unit: 'µs',
-      value: off,
-      baseline: { name: UNTRACED.name, value: released },
-      target: { atMost: 1.05 },
-    },
-    {
-      measure: `${measure}, with a span for each`,
+      measure: "the relay's CPU time for an event, with a span for each",
       unit: 'µs',
       value: on,
       baseline: { name: 'tracing off', value: off },

@@ -80,8 +80,8 @@ export function createRelayContestant(
       schema === 'outbox'
         ? current
         : {
-            ...(await importReleased<Pick<typeof current, 'relayPass'>>('src/core/relay-pass.ts')),
-            ...(await importReleased<Pick<typeof current, 'createOutboxStore'>>('src/store/outbox-store.ts')),
+            ...(await importReleased<Pick<typeof current, 'relayPass'>>('src/core/relay/relay-pass.ts')),
+            ...(await importReleased<Pick<typeof current, 'createOutboxStore'>>('src/store/relay/outbox-store.ts')),
           }
 
     await empty(schema)

@@ -25,15 +25,8 @@ export interface Usage {
 }
 
 export interface Handlers extends Outboxes {
-  /**
-   * Starts a process with the built relay for a schema or commit. Returns a function that invokes the relay to drain
-   * the queue.
-   */
-  readonly startRelay: (
-    schema: Schema,
-    environment?: Readonly<Record<string, string>>,
-    commit?: string,
-  ) => Promise<() => Promise<Usage>>
+  /** Starts a process with a schema's built relay. Returns a function that invokes the relay to drain the queue. */
+  readonly startRelay: (schema: Schema, environment?: Readonly<Record<string, string>>) => Promise<() => Promise<Usage>>
   /** Counts the calls that the Data API and SQS have received. */
   readonly countCalls: () => Promise<number>
 }
@@ -55,8 +48,8 @@ export async function startHandlers(tools: BenchTools): Promise<Handlers> {
   return {
     ...(await openOutboxes('postgres', databaseUrl, tools)),
     countCalls: async () => requests + ((await stack.state()).calls['rds-data.ExecuteStatement'] ?? 0),
-    async startRelay(schema, environment, commit = schema === 'outbox' ? undefined : RELEASE.commit) {
-      const folder = commit === undefined ? root : await buildRelease(commit)
+    async startRelay(schema, environment) {
+      const folder = schema === 'outbox' ? root : await buildRelease(RELEASE.commit)
       const relay = await forkRelay(tools, folder, stack, {
         AWS_ENDPOINT_URL_SQS: sqs,
         OUTBOX_SCHEMA: schema,

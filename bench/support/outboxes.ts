@@ -8,10 +8,11 @@ import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
+import { latestRelease } from '../../test/upgrade/support/releases.js'
 import type { BenchTools } from '../../test/rigs/tools.js'
 
 /** The release that the benchmarks use as their baseline. */
-export const RELEASE = { name: '0.1.0', commit: '506ee93' } as const
+export const RELEASE = { name: 'the latest release', commit: latestRelease } as const
 export const engineTitles = { postgres: 'PostgreSQL', mysql: 'MySQL' } as const
 export const DESTINATION = 'queue'
 /** Every event has this payload of 1 kB. */
@@ -50,14 +51,18 @@ export async function startOutboxes(engine: EngineName, tools: BenchTools): Prom
 
 /** Installs an outbox that routes all events to one destination. */
 export async function install(engine: EngineName, url: string, schema: Schema): Promise<void> {
+  const current = { schemaSql, mysqlRoutines }
   const source =
     schema === 'outbox'
-      ? { schemaSql }
-      : await importReleased<{ schemaSql: typeof schemaSql }>('src/store/schema-sql.ts')
+      ? current
+      : {
+          ...(await importReleased<Pick<typeof current, 'schemaSql'>>('src/store/migrate/schema-sql.ts')),
+          ...(await importReleased<Pick<typeof current, 'mysqlRoutines'>>('src/store/shared/generated.ts')),
+        }
   const script = source.schemaSql({ schema, engine })
 
   const routes = JSON.stringify([{ eventType: '%', to: [DESTINATION], skips: false }])
-  const name = engine === 'mysql' && schema === 'outbox' ? mysqlRoutines.configure : 'configure'
+  const name = engine === 'mysql' ? source.mysqlRoutines.configure : 'configure'
   const configure = `${schema}.${name}('[{"name": "${DESTINATION}"}]', '${routes}')`
 
   if (engine === 'mysql') {
