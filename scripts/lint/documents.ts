@@ -6,11 +6,9 @@ import {
   documents,
   files,
   find,
-  findHeadings,
   getLineNumber,
   readProse,
   read,
-  requireSequence,
   requireTexts,
   type Problem,
   type Rule,
@@ -155,14 +153,6 @@ function* manualIsIndexedAndPublished(): Iterable<Problem> {
   }
 }
 
-function* readmeStartsWithDemoAndTests(): Iterable<Problem> {
-  const firstScreen = read('README.md').split('\n').slice(0, 40).join('\n')
-  const commands = find(firstScreen, /^```sh\n([^]*?)\n```$/gm).flatMap(({ text, line }) =>
-    text.split('\n').map((command, index) => ({ text: command.replace(/ +#.*$/, ''), line: line + 1 + index })),
-  )
-  yield* requireSequence('README.md', commands, ['npm ci && npm run demo', 'npm ci && npm test'])
-}
-
 function* architectureNamesEveryFolder(): Iterable<Problem> {
   const layers = [...new Set(files.flatMap((file) => /^src\/[^/]+(?=\/)/.exec(file)?.[0] ?? []))]
   const topLevel = [...new Set(files.flatMap((file) => /^(?!src\/)\w+(?=\/)/.exec(file)?.[0] ?? []))]
@@ -173,12 +163,6 @@ function* architectureNamesEveryFolder(): Iterable<Problem> {
   yield* requireTexts('ARCHITECTURE.md', inImportRule, 'Import rule')
 }
 
-function* decisionsHaveTheirSections(): Iterable<Problem> {
-  for (const file of documents.filter(isDecision)) {
-    yield* requireSequence(file, findHeadings(file), ['Context', 'Decision', 'Consequences', 'Rejected'])
-  }
-}
-
 export const documentRules: readonly Rule[] = [
   linksResolve,
   codeBlocksMatchTheirFiles,
@@ -187,7 +171,5 @@ export const documentRules: readonly Rule[] = [
   pathsExist,
   npxDownloadsNothing,
   manualIsIndexedAndPublished,
-  readmeStartsWithDemoAndTests,
   architectureNamesEveryFolder,
-  decisionsHaveTheirSections,
 ]

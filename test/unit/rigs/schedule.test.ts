@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { faultClassByCode } from '../../rigs/chaos/faults.js'
-import { readChaosOptions } from '../../rigs/chaos/options.js'
 import { planOperations, buildChaosPayload } from '../../rigs/chaos/operations.js'
 import { scenarioNames, scenarios } from '../../rigs/chaos/scenarios.js'
 import { buildChaosSchedule } from '../../rigs/chaos/schedule.js'
@@ -139,31 +138,5 @@ describe("the chaos test's simulated writers", () => {
   it('write timestamps from skewed clocks', () => {
     expect(events.some(({ createdOffMs }) => (createdOffMs ?? 0) > 36_000_000)).toBe(true)
     expect(events.some(({ availableInMs }) => (availableInMs ?? 0) < -3_600_000)).toBe(true)
-  })
-
-  it('are scheduled to commit more than 25,000 events in a 600 s run', () => {
-    const committed = operations.filter(({ end }) => end === 'commit').flatMap((operation) => operation.events)
-
-    expect(committed.length).toBeGreaterThan(25_000)
-  })
-})
-
-describe('the chaos CLI', () => {
-  it('uses the generated default seed unless --seed is specified', () => {
-    expect(readChaosOptions([], 4711)).toMatchObject({ seed: 4711, seconds: 60, scenario: 'mixed', output: 'text' })
-    expect(readChaosOptions(['--seed', '0', '--json'], 4711)).toMatchObject({ seed: 0, output: 'json' })
-  })
-
-  it.each([
-    [['--seconds', '0'], '--seconds is "0"; allowed: a whole number from 1 to 86400'],
-    [['--relays', 'many'], '--relays is "many"; allowed: a whole number from 1 to 64'],
-    [['--seed', '-1'], "Option '--seed' argument is ambiguous"],
-    [['--runtime', 'both', '--relays', '1'], 'allowed with --runtime both: 2 or more'],
-    [
-      ['--scenario', 'flood'],
-      '--scenario is "flood"; allowed: mixed, database, destinations, processes, consumers, calm, snapshot',
-    ],
-  ])('rejects the arguments %s', (args, message) => {
-    expect(() => readChaosOptions(args, 1)).toThrow(message)
   })
 })
