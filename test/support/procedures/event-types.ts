@@ -2,12 +2,15 @@
 import { fillInPlaceholders } from '../commands/manual-steps.js'
 import type { Consumer, Handlers } from './consumer.js'
 import { parseSectionCommands, readSections } from './manual.js'
-import { without } from './row.js'
+import { nothing, without } from './row.js'
 import type { Shop, ShopEvent } from './shop.js'
 
 export const GUIDE = 'guide/change-destinations.md'
 export const MOVE_SECTION = `${GUIDE}#Move an event type to another consumer`
 export const CONNECTION_SECTION = `${GUIDE}#Change how a consumer is connected`
+
+/** The step that changes the declaration. It affects only the monitor, so it can't drop or repeat an event. */
+export const DECLARATION_STEP = [/^\d+\. .*`alarms\.consumers`/m, nothing] as const
 
 export type Source = 'bus' | 'ordered'
 

@@ -1,6 +1,6 @@
 // Everyday changes to consumers and their event types.
 import { runInNewContext } from 'node:vm'
-import { addSubscriber, deploySubscriber, GUIDE, IDLE, limitToTypes } from '../event-types.js'
+import { addSubscriber, DECLARATION_STEP, deploySubscriber, GUIDE, IDLE, limitToTypes } from '../event-types.js'
 import { nothing, type Reader, type Row } from '../row.js'
 
 /** Returns the routes in a section's example. The shop already has a `billing`, so `accounting` takes its place. */
@@ -28,6 +28,7 @@ export const changeRows: readonly Row[] = [
         prose: [
           [/Deploy the outbox/, deployOutbox],
           [/Deploy \[the consumer/, () => (shop.consumer('accounting').isRunning = true)],
+          DECLARATION_STEP,
           // The rows for repair-a-consumer.md cover earlier events.
           [/pause that topic/, nothing],
           [/replay them/, nothing],
@@ -48,6 +49,7 @@ export const changeRows: readonly Row[] = [
         prose: [
           [/deploy the outbox/, () => shop.replaceRoutes({ OrderPaid: ['ordered'], '*': ['bus'] })],
           [/deploy the consumers/, () => deploySubscriber(shop, 'warehouse', { OrderPaid: 'apply' })],
+          DECLARATION_STEP,
           [/Deploy the service/, () => (shop.traffic = [...shop.traffic, { type: 'OrderPaid', key: 'order-1' }])],
         ],
         intended: (event) => (event.type === 'OrderPaid' ? ['mail', 'warehouse'] : limitToTypes('warehouse')(event)),
@@ -70,6 +72,7 @@ export const changeRows: readonly Row[] = [
         prose: [
           [/deploy the outbox/, () => shop.replaceRoutes({ OrderCreated: ['ordered'], ...routes })],
           [/deploy the consumers/, () => deploySubscriber(shop, 'warehouse', bothNames)],
+          DECLARATION_STEP,
           [/Deploy the service/, deployService],
           [/including scheduled events/, () => shop.passADay()],
           [/remove it/, () => deploySubscriber(shop, 'warehouse', { OrderCreated: 'apply' })],
@@ -89,6 +92,7 @@ export const changeRows: readonly Row[] = [
         prose: [
           [/deploy the service/, () => (shop.traffic = shop.traffic.filter(({ type }) => type !== 'OrderPlaced'))],
           [/including scheduled events/, () => shop.passADay()],
+          DECLARATION_STEP,
           [/Remove the type from `events`/, () => shop.targets.setEvents('warehouse', Object.keys(IDLE))],
           [/have left the queue/, () => (warehouse.isRunning = true)],
           [/remove the handler/, () => (warehouse.handlers = IDLE)],

@@ -1,5 +1,6 @@
 // Procedures that repair one consumer behind a shared bus or topic.
 import { fillInPlaceholders } from '../../commands/manual-steps.js'
+import { DECLARATION_STEP } from '../event-types.js'
 import { nothing, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 
@@ -202,6 +203,7 @@ export const consumerRows: readonly Row[] = [
       return {
         values: { '<old name>': 'stock', '<new name>': 'inventory' },
         prose: [
+          DECLARATION_STEP,
           [/Stop the consumer/, () => (stock.isRunning = false)],
           [/Deploy the consumer with the new name/, () => (stock.inboxName = 'inventory')],
           [/start it/, () => (stock.isRunning = true)],

@@ -1,4 +1,5 @@
 // Procedures that pause, move or remove destinations and routes.
+import { DECLARATION_STEP } from '../event-types.js'
 import { nothing, replacing, type Row } from '../row.js'
 
 export const destinationRows: readonly Row[] = [
@@ -91,6 +92,7 @@ export const destinationRows: readonly Row[] = [
     section: 'guide/change-destinations.md#Remove a consumer',
     cause: (shop) => ({
       prose: [
+        DECLARATION_STEP,
         [/Remove the consumer from the routes/, () => shop.replaceInRoutes('orders', [])],
         [/Wait until/, ({ text }) => text.includes('scheduled') && shop.passADay()],
         [/Remove the destination/, () => shop.deploy({ orders: undefined })],

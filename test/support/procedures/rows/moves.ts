@@ -4,6 +4,7 @@ import { fillInPlaceholders } from '../../commands/manual-steps.js'
 import {
   addSubscriber,
   CONNECTION_SECTION,
+  DECLARATION_STEP,
   deploySubscriber,
   IDLE,
   limitToTypes,
@@ -71,6 +72,7 @@ async function prepareMove(shop: Shop, { from, to, deployedFirst }: Move, route:
     prose: [
       [/are empty/, () => (former.isRunning = true)],
       [/Deploy both consumers/, deployBoth],
+      DECLARATION_STEP,
       [/remove `<old>` from the route/, () => shop.deploy({}, { [TYPE]: [to] })],
     ],
     // Replay only what the old consumer applied. A wider replay would hide dropped events by delivering them again.
