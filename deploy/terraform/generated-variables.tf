@@ -328,6 +328,45 @@ variable "alarm_backlog_age_seconds" {
   }
 }
 
+variable "alarm_consumers" {
+  description = "The exact event types that each of up to 20 consumers must record in its inbox, such as `{\"stock\": [\"OrderPlaced\"]}`. An alarm reports missed events. Default: none."
+  type        = map(list(string))
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = length(var.alarm_consumers) <= 20
+    error_message = "alarm_consumers must contain at most 20 consumers. Received: ${length(var.alarm_consumers)}."
+  }
+
+  validation {
+    condition     = length([for name in keys(var.alarm_consumers) : name if !(can(regex("^[\\w.:/-]{1,100}$", name)) && name != "__proto__")]) == 0
+    error_message = "Each name in alarm_consumers must be 1 to 100 letters, digits or the characters _ . : / -, as in createInbox, and must not be __proto__. Received: ${jsonencode([for name in keys(var.alarm_consumers) : name if !(can(regex("^[\\w.:/-]{1,100}$", name)) && name != "__proto__")])}."
+  }
+
+  validation {
+    condition     = length([for name, types in var.alarm_consumers : name if try(length(types), 0) == 0]) == 0
+    error_message = "Each consumer in alarm_consumers must list at least one event type. Received: ${jsonencode([for name, types in var.alarm_consumers : name if try(length(types), 0) == 0])}."
+  }
+
+  validation {
+    condition     = length([for type in flatten([for types in var.alarm_consumers : types if types != null]) : type if !try(can(regex("^[^*?]+$", type)) && type != "OutboxCanary" && length(base64encode(type)) <= 340, false)]) == 0
+    error_message = "Each event type in alarm_consumers must be 1 to 255 bytes long, without the wildcards * and ?, and must not be OutboxCanary. Received: ${jsonencode([for type in flatten([for types in var.alarm_consumers : types if types != null]) : type if !try(can(regex("^[^*?]+$", type)) && type != "OutboxCanary" && length(base64encode(type)) <= 340, false)])}."
+  }
+}
+
+variable "alarm_missed_after_seconds" {
+  description = "How long a declared consumer has to record a delivered event, including its retries. A deployment to AWS requires at least 900."
+  type        = number
+  default     = 7200
+  nullable    = false
+
+  validation {
+    condition     = var.alarm_missed_after_seconds >= 900 && var.alarm_missed_after_seconds <= 604800 && floor(var.alarm_missed_after_seconds) == var.alarm_missed_after_seconds
+    error_message = "alarm_missed_after_seconds must be a whole number from 900 to 604800. Received: ${jsonencode(var.alarm_missed_after_seconds)}."
+  }
+}
+
 variable "alarm_relay_errors" {
   description = "The number of failed relay invocations to tolerate per schedule interval. An alarm fires if it's exceeded in 3 out of 5 intervals."
   type        = number

@@ -30,7 +30,7 @@ locals {
     })
     monitor = {}
     cleanup = {
-      OUTBOX_RETENTION_SECONDS        = floor(var.retention_days * 86400 + 0.5)
+      OUTBOX_RETENTION_SECONDS        = local.retention_seconds
       OUTBOX_FAILED_RETENTION_SECONDS = var.failed_retention_days == null ? null : floor(var.failed_retention_days * 86400 + 0.5)
     }
     migrate = {
@@ -54,22 +54,29 @@ locals {
     })
   }
 
+  consumer_variables = {
+    monitor = length(var.alarm_consumers) == 0 ? {} : { OUTBOX_WATCHED_CONSUMERS = jsonencode(keys(var.alarm_consumers)) }
+    migrate = length(var.alarm_consumers) == 0 ? {} : {
+      OUTBOX_EXPECTED_CONSUMERS = jsonencode({ consumers = var.alarm_consumers, afterSeconds = var.alarm_missed_after_seconds })
+    }
+  }
+
   # These grow with the installation, and may move from the environment into secrets.
   collections = {
     relay   = { OUTBOX_DESTINATIONS = jsonencode(local.destination_settings) }
-    monitor = { OUTBOX_DEPLOYED_DESTINATIONS = jsonencode(keys(local.destinations)) }
+    monitor = merge(local.consumer_variables.monitor, { OUTBOX_DEPLOYED_DESTINATIONS = jsonencode(keys(local.destinations)) })
     cleanup = {}
-    migrate = {
+    migrate = merge(local.consumer_variables.migrate, {
       OUTBOX_DESTINATIONS = jsonencode(local.destination_settings)
       OUTBOX_ROUTES       = jsonencode(local.routes)
       OUTBOX_USER_SECRETS = jsonencode(local.user_secret_arns)
-    }
+    })
   }
 
   # The secret count is a variable because it must be known at plan time, when the size of the destinations is often unknown.
   storing_handlers = var.settings_secrets == 0 ? [] : concat(
     ["migrate", "relay"],
-    length(jsonencode(keys(local.destinations))) > 2048 ? ["monitor"] : [],
+    length(jsonencode(concat(keys(local.destinations), keys(var.alarm_consumers)))) > 2048 ? ["monitor"] : [],
   )
   stored_texts     = { for handler, variables in local.collections : handler => join("\n", [for name, value in variables : "${name}=${value}"]) }
   stored_revisions = { for handler, text in local.stored_texts : handler => substr(sha256(text), 0, 16) }

@@ -13,7 +13,7 @@ import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { Construct } from 'constructs'
 import type { MetricName } from '../../src/core/ports/index.js'
 import { runbook } from './alarm-catalog.js'
-import { buildDestinationMetric, buildOutboxMetric } from './metrics.js'
+import { buildDestinationMetric, buildMissedEventsMetric, buildOutboxMetric } from './metrics.js'
 
 export interface OutboxDashboardProps {
   readonly installation: string
@@ -43,7 +43,9 @@ export class OutboxDashboard {
   readonly #latencyGraph = createGraph('Delivery latency, p50 and p99 (ms)')
   readonly #retriesGraph = createGraph('Retries and dropped headers')
   readonly #canaryGraph = createGraph('Canary age (s)')
+  readonly #missedGraph = createGraph('Missed events')
   #destinationCount = 0
+  #consumerCount = 0
   #canaryCount = 0
 
   constructor(scope: Construct, id: string, props: OutboxDashboardProps) {
@@ -136,6 +138,18 @@ export class OutboxDashboard {
       this.#dashboard.addWidgets(this.#canaryGraph)
     }
     this.#canaryGraph.addLeftMetric(this.#buildMetric(destination, 'CanaryAge', destination, Stats.MAXIMUM))
+  }
+
+  /** Shows the events that a declared consumer has missed. */
+  addConsumer(consumer: string, alarm: Alarm): void {
+    this.addAlarm(alarm)
+    if (this.#consumerCount++ === 0) {
+      this.#dashboard.addWidgets(this.#missedGraph)
+    }
+
+    const { installation, tick: period } = this.#props
+    const options = { statistic: Stats.MAXIMUM, period, label: consumer }
+    this.#missedGraph.addLeftMetric(buildMissedEventsMetric(installation, consumer, options))
   }
 
   #buildMetric(destination: string, name: MetricName, label: string, statistic: string): IMetric {

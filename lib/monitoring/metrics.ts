@@ -21,3 +21,11 @@ export function buildDestinationMetric(
 ): Metric {
   return buildOutboxMetric(name, installation, { ...options, dimensionsMap: { service: installation, destination } })
 }
+
+/** Returns the number of events that a declared consumer has missed. */
+export function buildMissedEventsMetric(installation: string, consumer: string, options: MetricOptions = {}): Metric {
+  return buildOutboxMetric('MissedEvents', installation, {
+    ...options,
+    dimensionsMap: { service: installation, consumer },
+  })
+}

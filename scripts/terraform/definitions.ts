@@ -5,6 +5,7 @@ import { defaultPorts } from '../../lib/construct/database-server.js'
 import type { OutboxRelayBaseProps } from '../../lib/construct/outbox-relay-props.js'
 import { resolveTiming, type Timing } from '../../lib/construct/timing.js'
 import { destinationName, routesSchema } from '../../src/config/destinations.js'
+import { MIN_REPLAY_SECONDS } from '../../src/config/expected-consumers.js'
 import { clusterSchema } from '../../src/config/file/cluster.js'
 import { maxInstallationCharacters } from '../../src/config/file/engine.js'
 import { endpointSchema } from '../../src/config/file/network.js'
@@ -33,6 +34,7 @@ export function buildDefinitionsBlock(): string {
       default_max_helpers: relaySettings.maxHelpers.default,
       drain_ticks: Array.from({ length: 60 }, (_, index) => index + 1).filter(isDrainTick),
       host_pattern: toRule(endpointSchema.shape.host).pattern,
+      min_replay_seconds: MIN_REPLAY_SECONDS,
       route_properties: Object.keys(routesSchema.element.shape),
     },
     {

@@ -1,11 +1,13 @@
 // Derives the module's variables from the settings of the configuration file.
 import { z } from 'zod'
+import { MIN_DEPLOYED_MISSED_AFTER_SECONDS } from '../../lib/construct/expected-consumers.js'
 import { stackConfigSchema } from '../../src/config/file/schema.js'
 import { tuningNames } from '../../src/config/relay-tuning.js'
 import { relaySettings } from '../../src/config/settings.js'
 import { alarmSettings, type StackSetting, type StackSettings, stackSettings } from '../../src/config/stack-settings.js'
 import type { PropertyDoc } from '../../src/destinations/shared/config-property.js'
 import { detectRange } from '../config-schema.js'
+import { buildConsumerValidations } from './consumers.js'
 import { block, Expression, print, quote, snakeCase } from './hcl.js'
 import { type Rule, toRule } from './rules.js'
 
@@ -20,21 +22,13 @@ export interface Variable extends Pick<StackSetting, 'schema' | 'doc' | 'default
  * The module has no canary or dashboard, always migrates, and takes a list of alarm topics. `relay` is split into
  * variables.
  */
-const EXCLUDED_KEYS = new Set([
-  'schemaManagement',
-  'canary',
-  'canaryMinutes',
-  'dashboard',
-  'relay',
-  'alarms.topicArn',
-  'alarms.consumers',
-  'alarms.missedAfterSeconds',
-])
+const EXCLUDED_KEYS = new Set(['schemaManagement', 'canary', 'canaryMinutes', 'dashboard', 'relay', 'alarms.topicArn'])
 
-/** The module doesn't support the `on-demand` profile or its longer schedule intervals. */
+/** The module doesn't support the `on-demand` profile, its longer schedule intervals, or values for local use. */
 const NARROWED_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   profile: stackSettings.profile.schema.exclude(['on-demand']),
   tickMinutes: stackSettings.tick.schema.max(60),
+  'alarms.missedAfterSeconds': alarmSettings.missedAfter.schema.min(MIN_DEPLOYED_MISSED_AFTER_SECONDS),
 }
 /** A period within the target of a link does not end a sentence. */
 const ON_DEMAND_SENTENCE = /[.;] [^.;]*`on-demand`(?:[^.;]|\.(?=\S))*/g
@@ -81,10 +75,24 @@ export const variables: readonly Variable[] = [
     schema: NARROWED_SCHEMAS[variable.key] ?? variable.schema,
   }))
 
-export const buildVariableBlocks = (): readonly string[] =>
-  variables.map((variable) =>
-    variable.schema instanceof z.ZodRecord ? buildMapBlock(variable, variable.schema) : buildScalarBlock(variable),
-  )
+export const buildVariableBlocks = (): readonly string[] => variables.map(buildVariableBlock)
+
+function buildVariableBlock(variable: Variable): string {
+  if (variable.key === 'alarms.consumers') {
+    return buildConsumersBlock(variable)
+  }
+  return variable.schema instanceof z.ZodRecord ? buildMapBlock(variable, variable.schema) : buildScalarBlock(variable)
+}
+
+function buildConsumersBlock(variable: Variable): string {
+  const attributes = {
+    description: formatDescription(variable),
+    type: new Expression('map(list(string))'),
+    default: new Expression('{}'),
+    nullable: false,
+  }
+  return block(`variable "${variable.name}"`, attributes, ...buildConsumerValidations(variable.name))
+}
 
 function formatDescription({ doc, defaultDoc }: Variable): string {
   const text = `${doc}.${defaultDoc === undefined ? '' : ` Default: ${defaultDoc}.`}`

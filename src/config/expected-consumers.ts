@@ -6,6 +6,9 @@ import { CANARY_EVENT_TYPE } from '../core/relay/canary.js'
 export const MAX_CONSUMERS = 20
 export const MAX_EVENT_TYPE_BYTES = 255
 export const DEFAULT_MISSED_AFTER_SECONDS = 7200
+export const MAX_MISSED_AFTER_SECONDS = 604_800
+/** How long missed events should stay replayable after the alarm fires. It covers a weekend. */
+export const MIN_REPLAY_SECONDS = 172_800
 
 /** The names that `createInbox` accepts. All of them are valid in a CloudWatch dimension and an alarm name. */
 export const consumerName = z
@@ -42,7 +45,7 @@ export const consumersSchema: z.ZodType<ExpectedConsumers['consumers']> = z.prep
     }),
 )
 
-export const missedAfterSecondsSchema = z.number().int().min(1).max(604_800)
+export const missedAfterSecondsSchema = z.number().int().min(1).max(MAX_MISSED_AFTER_SECONDS)
 
 interface DeclaredConsumers {
   readonly consumers?: ExpectedConsumers['consumers'] | undefined

@@ -129,6 +129,29 @@ it.each<[situation: string, series: Record<string, string>, time: string, alerts
   expectRules(input, check)
 })
 
+// A failed monitor run removes all of its gauges. The alert starts to fire 3 minutes after the first breach.
+it.each<[situation: string, missed: string, monitor: string, firingMinutes: number]>([
+  ['ignores a breach during a deployment', '0 1 1 stale', '0x30', 0],
+  ['ignores a breach that the monitor fails to confirm', '0 1 stale', '0 0 stale', 0],
+  ['fires until the events are recorded', '7x9 0x20', '0x30', 7],
+  ['fires until the consumer is no longer declared', '7x9 stale', '0x30', 7],
+  ['keeps firing through failed monitor runs', '7x9 stale _x10 7x9', '0x9 stale _x10 0x9', 28],
+  ['stops firing a day after the last measurement', '7x9 stale', '0x9 stale', 7 + 1440],
+])('OutboxMissedEvents %s', (_, missed, monitor, firingMinutes) => {
+  const input = ['a', 'b'].flatMap((instance) => [
+    { series: `outbox_missed_events{installation="shop",instance="${instance}",consumer="stock"}`, values: missed },
+    {
+      series: `outbox_missed_events{installation="shop",instance="${instance}",consumer="email"}`,
+      values: '0x9 stale',
+    },
+    { series: `outbox_unrouted_age_seconds{installation="shop",instance="${instance}"}`, values: monitor },
+  ])
+  const expr = 'sum by (consumer) (count_over_time(ALERTS{alertname="OutboxMissedEvents",alertstate="firing"}[2d]))'
+  const expected = firingMinutes === 0 ? [] : [{ labels: '{consumer="stock"}', value: firingMinutes }]
+
+  expectRules(input, { expr, eval_time: firingMinutes > 30 ? '26h' : '30m', exp_samples: expected })
+})
+
 it("OutboxBacklogAge fires even for a destination that is missing from the relay process's configuration", async () => {
   const telemetry = new ProcessTelemetry({ installation: 'shop', destinations: {} })
   const backlog = {

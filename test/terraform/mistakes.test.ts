@@ -45,6 +45,32 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'The type of destinations.orders must be one of',
     'endpoint.host must be a host name, without a scheme or port',
   ],
+  // A plan reports only the first failed validation of each variable.
+  many_consumers: [
+    {
+      alarm_missed_after_seconds: 30,
+      alarm_consumers: Object.fromEntries(Array.from({ length: 21 }, (_, index) => [`consumer-${index}`, ['Placed']])),
+    },
+    'alarm_missed_after_seconds must be a whole number from 900 to 604800. Received: 30.',
+    'alarm_consumers must contain at most 20 consumers. Received: 21.',
+  ],
+  consumer_names: [
+    { alarm_consumers: { 'my stock': ['Placed'], ['__proto__']: ['Placed'], 'shop/stock': ['Placed'] } },
+    'as in createInbox, and must not be __proto__. Received: ["__proto__","my stock"].',
+  ],
+  no_types: [
+    { alarm_consumers: { empty: [], absent: null } },
+    'Each consumer in alarm_consumers must list at least one event type. Received: ["absent","empty"].',
+  ],
+  event_types: [
+    { alarm_consumers: { stock: ['Order*', 'Order?', 'OutboxCanary', '', null, 'ü'.repeat(128), 'x'.repeat(255)] } },
+    `without the wildcards * and ?, and must not be OutboxCanary. Received: ["Order*","Order?","OutboxCanary","",null,"${'ü'.repeat(128)}"].`,
+  ],
+  many_types: [
+    { alarm_consumers: { stock: Array.from({ length: 200 }, (_, index) => `com.example.orders.Type${index}`) } },
+    "the destinations, routes and consumers do not fit into a function's environment. Set it to 1.",
+  ],
+  short_retention: [{ alarm_consumers: { stock: ['Placed'] }, retention_days: 2 }],
   no_routes: [{ destinations: { orders, audit: orders } }, 'routes is missing. With multiple destinations'],
   properties: [
     {
@@ -129,12 +155,13 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'alarm_backlog_age_seconds is 60, but with the "drain" profile',
     '.backlogAgeSeconds is 90, but with the "drain" profile',
     'routes[0] must be an object with eventType and to.',
-    "the destinations and routes do not fit into a function's environment. Set it to 1.",
+    "the destinations, routes and consumers do not fit into a function's environment. Set it to 1.",
   ],
 }
 
 let workspace: OfflineWorkspace
 let errors: readonly string[]
+let warnings: readonly string[]
 
 beforeAll(async () => {
   workspace = await openOfflineWorkspace()
@@ -161,11 +188,16 @@ beforeAll(async () => {
 
   mustSucceed(await workspace.run('get'))
   const { output } = await workspace.run('plan', '-json')
-  errors = output
+  const diagnostics = output
     .trim()
     .split('\n')
     .map((line) => (JSON.parse(line) as { diagnostic?: Record<'severity' | 'summary' | 'detail', string> }).diagnostic)
-    .flatMap((diagnostic) => (diagnostic?.severity === 'error' ? [`${diagnostic.summary}: ${diagnostic.detail}`] : []))
+  const listTexts = (severity: string) =>
+    diagnostics.flatMap((diagnostic) =>
+      diagnostic?.severity === severity ? [`${diagnostic.summary}: ${diagnostic.detail}`] : [],
+    )
+  errors = listTexts('error')
+  warnings = listTexts('warning')
 }, 600_000)
 
 afterAll(() => workspace.close())
@@ -179,4 +211,12 @@ it.each(messages)('terraform plan rejects invalid module inputs with the error: 
 it('terraform plan reports only the expected errors for invalid inputs, without revealing a secret', () => {
   expect(errors.filter((error) => !messages.some((message) => error.includes(message)))).toEqual([])
   expect(errors.join()).not.toContain('hunter2')
+})
+
+it('terraform plan warns only about the module whose retention is too short to replay missed events', () => {
+  expect(warnings.filter((warning) => warning.includes('missed events'))).toEqual([
+    expect.stringContaining(
+      'but retention_days is 2, so they may be deleted before you can replay them. Set retention_days to 3.',
+    ),
+  ])
 })

@@ -124,7 +124,11 @@ for (const keyLocation of ['same', 'earlier']) {
     source: 'shop',
     destinations: { bus, topic },
     routes: [{ eventType: '*', to: ['bus', 'topic'] }],
-    alarms: { email: 'on-call@example.com' },
+    alarms: {
+      email: 'on-call@example.com',
+      consumers: { 'shop/stock': ['OrderPlaced'] },
+      missedAfter: Duration.hours(7),
+    },
   })
 
   const consumer = {

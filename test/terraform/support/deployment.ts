@@ -109,7 +109,7 @@ export function readEnvironment(
 
   const settings = parseSettings(Object.fromEntries(knownSettings), allVariables)
   // Terraform sorts object keys.
-  const names =
-    key === 'monitor' ? { deployedDestinations: sorted(settings.deployedDestinations as unknown as string[]) } : {}
+  const nameLists = key === 'monitor' ? ['deployedDestinations', 'watchedConsumers'] : []
+  const names = Object.fromEntries(nameLists.map((name) => [name, sorted(settings[name] as unknown as string[])]))
   return { ...settings, ...names, ...Object.fromEntries(unreadVariables) }
 }

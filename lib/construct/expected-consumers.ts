@@ -1,0 +1,80 @@
+import { Annotations, Duration, Token } from 'aws-cdk-lib'
+import type { Construct } from 'constructs'
+import {
+  DEFAULT_MISSED_AFTER_SECONDS,
+  MAX_MISSED_AFTER_SECONDS,
+  resolveExpectedConsumers,
+} from '../../src/config/expected-consumers.js'
+import { findShortRetention } from '../../src/config/likely-mistakes.js'
+import { throwConfigError } from '../../src/config/problem.js'
+import { stackSettings } from '../../src/config/stack-settings.js'
+import type { ExpectedConsumers } from '../../src/core/model/expected-consumers.js'
+import { warn } from '../shared/warnings.js'
+import type { OutboxAlarmProps, OutboxRelayBaseProps } from './outbox-relay-props.js'
+
+/** A consumer and its declaration must change within `missedAfter` of each other, so it has to outlast a deployment. */
+export const MIN_DEPLOYED_MISSED_AFTER_SECONDS = 900
+
+/**
+ * Returns the consumers that the props declare, or null if there are none.
+ *
+ * @throws ConfigurationError if `missedAfter` is invalid or the declaration contains a token.
+ */
+export function resolveConsumerProps({ consumers, missedAfter }: OutboxAlarmProps = {}): ExpectedConsumers | null {
+  if (missedAfter !== undefined && consumers === undefined) {
+    throwConfigError(
+      'alarms.missedAfter',
+      'has no effect without alarms.consumers. Declare the consumers, or remove this property',
+    )
+  }
+
+  for (const [name, types] of Object.entries(consumers ?? {})) {
+    if (Token.isUnresolved(types) || types.some((type) => Token.isUnresolved(type))) {
+      throwConfigError(
+        `alarms.consumers.${name}`,
+        'contains an unresolved token. Specify event types that are known at synthesis',
+      )
+    }
+  }
+
+  const missedAfterSeconds = missedAfter === undefined ? DEFAULT_MISSED_AFTER_SECONDS : checkMissedAfter(missedAfter)
+  return resolveExpectedConsumers({ consumers, missedAfterSeconds })
+}
+
+/** Returns the duration in seconds. */
+function checkMissedAfter(missedAfter: Duration): number {
+  const seconds = missedAfter.isUnresolved() ? NaN : missedAfter.toSeconds({ integral: false })
+  if (
+    Number.isInteger(seconds) &&
+    seconds >= MIN_DEPLOYED_MISSED_AFTER_SECONDS &&
+    seconds <= MAX_MISSED_AFTER_SECONDS
+  ) {
+    return seconds
+  }
+
+  const actualValue = missedAfter.isUnresolved() ? 'an unresolved token' : `${seconds} s`
+  return throwConfigError(
+    'alarms.missedAfter',
+    `is ${actualValue}, but a deployment to AWS requires a whole number of seconds from ` +
+      `${MIN_DEPLOYED_MISSED_AFTER_SECONDS} (15 minutes) to ${MAX_MISSED_AFTER_SECONDS} (7 days)`,
+  )
+}
+
+/** Reports the props that could make the consumers' alarms fire too late, or fire although nothing was missed. */
+export function reportConsumerRisks(
+  scope: Construct,
+  { afterSeconds }: ExpectedConsumers,
+  { retention = Duration.days(stackSettings.retention.default), schemaManagement }: OutboxRelayBaseProps,
+): void {
+  const shortRetention = findShortRetention(retention.toSeconds(), afterSeconds)
+  if (shortRetention !== undefined) {
+    warn(scope, 'shortRetention', shortRetention)
+  }
+
+  if (schemaManagement === 'managed-elsewhere') {
+    Annotations.of(scope).addInfo(
+      'The schema is managed elsewhere, so this deployment does not record alarms.consumers in the database. ' +
+        'Before you deploy, run "outbox migrate --config <file>" with the same consumers, or their alarms will fire',
+    )
+  }
+}
