@@ -353,6 +353,11 @@ variable "alarm_consumers" {
     condition     = length([for type in flatten([for types in var.alarm_consumers : types if types != null]) : type if !try(can(regex("^[^*?]+$", type)) && type != "OutboxCanary" && length(base64encode(type)) <= 340, false)]) == 0
     error_message = "Each event type in alarm_consumers must be 1 to 255 bytes long, without the wildcards * and ?, and must not be OutboxCanary. Received: ${jsonencode([for type in flatten([for types in var.alarm_consumers : types if types != null]) : type if !try(can(regex("^[^*?]+$", type)) && type != "OutboxCanary" && length(base64encode(type)) <= 340, false)])}."
   }
+
+  validation {
+    condition     = length(base64encode(jsonencode(flatten([for types in var.alarm_consumers : types if types != null])))) * 3 / 4 + length(flatten([for types in var.alarm_consumers : types if types != null])) * 38 <= 56000
+    error_message = "The event types in alarm_consumers must take at most 56000 bytes in the database, so list fewer. Received: ${length(base64encode(jsonencode(flatten([for types in var.alarm_consumers : types if types != null])))) * 3 / 4 + length(flatten([for types in var.alarm_consumers : types if types != null])) * 38}."
+  }
 }
 
 variable "alarm_missed_after_seconds" {

@@ -1,5 +1,11 @@
 // Translates the rules for `alarms.consumers` into validation blocks.
-import { consumerName, MAX_CONSUMERS, MAX_EVENT_TYPE_BYTES } from '../../src/config/expected-consumers.js'
+import {
+  consumerName,
+  MAX_CONSUMERS,
+  MAX_EVENT_TYPE_BYTES,
+  MAX_STORED_TYPE_BYTES,
+  STORED_BYTES_PER_TYPE,
+} from '../../src/config/expected-consumers.js'
 import { CANARY_EVENT_TYPE } from '../../src/core/relay/canary.js'
 import { block, Expression, quote } from './hcl.js'
 import { toRule } from './rules.js'
@@ -11,6 +17,8 @@ export function buildConsumerValidations(name: string): readonly string[] {
   const { pattern = '', must } = toRule(consumerName)
   const isValidName = `can(regex(${quote(pattern)}, name)) && name != "__proto__"`
   const isValidType = `can(regex("^[^*?]+$", type)) && type != "${CANARY_EVENT_TYPE}" && length(base64encode(type)) <= ${MAX_ENCODED_TYPE_LENGTH}`
+  const types = `flatten([for types in var.${name} : types if types != null])`
+  const storedBytes = `length(base64encode(jsonencode(${types}))) * 3 / 4 + length(${types}) * ${STORED_BYTES_PER_TYPE}`
 
   return [
     buildValidation(
@@ -27,8 +35,13 @@ export function buildConsumerValidations(name: string): readonly string[] {
       `Each consumer in ${name} must list at least one event type`,
     ),
     rejectValues(
-      `[for type in flatten([for types in var.${name} : types if types != null]) : type if !try(${isValidType}, false)]`,
+      `[for type in ${types} : type if !try(${isValidType}, false)]`,
       `Each event type in ${name} must be 1 to ${MAX_EVENT_TYPE_BYTES} bytes long, without the wildcards * and ?, and must not be ${CANARY_EVENT_TYPE}`,
+    ),
+    buildValidation(
+      `${storedBytes} <= ${MAX_STORED_TYPE_BYTES}`,
+      `The event types in ${name} must take at most ${MAX_STORED_TYPE_BYTES} bytes in the database, so list fewer`,
+      storedBytes,
     ),
   ]
 }

@@ -5,6 +5,11 @@ import { CANARY_EVENT_TYPE } from '../core/relay/canary.js'
 /** The consumers share the time of one monitor run, and each adds an alarm to the outbox's stack. */
 export const MAX_CONSUMERS = 20
 export const MAX_EVENT_TYPE_BYTES = 255
+/** The declaration is stored in one row, which the Data API limits to 64 KB. The rest is for the consumers' names. */
+export const MAX_STORED_TYPE_BYTES = 56_000
+/** Each event type is stored as a JSON object with the time from which it's checked. */
+export const STORED_BYTES_PER_TYPE = 38
+
 export const DEFAULT_MISSED_AFTER_SECONDS = 7200
 export const MAX_MISSED_AFTER_SECONDS = 604_800
 /** How long missed events should stay replayable after the alarm fires. It covers a weekend. */
@@ -33,16 +38,27 @@ function rejectPrototypeKey(value: unknown, context: z.RefinementCtx): unknown {
   return value
 }
 
+function checkSize(consumers: ExpectedConsumers['consumers'], context: z.RefinementCtx): void {
+  const count = Object.keys(consumers).length
+  if (count > MAX_CONSUMERS) {
+    context.addIssue({ code: 'custom', message: `must contain at most ${MAX_CONSUMERS} consumers, not ${count}` })
+  }
+
+  const types = Object.values(consumers).flat()
+  const storedBytes = Buffer.byteLength(JSON.stringify(types)) + types.length * STORED_BYTES_PER_TYPE
+  if (storedBytes > MAX_STORED_TYPE_BYTES) {
+    const message =
+      `must list fewer event types. These ${types.length} take ${storedBytes} bytes in the database, ` +
+      `and the limit is ${MAX_STORED_TYPE_BYTES}`
+    context.addIssue({ code: 'custom', message })
+  }
+}
+
+const eventTypes = z.array(eventType).min(1, 'must list at least one event type')
+
 export const consumersSchema: z.ZodType<ExpectedConsumers['consumers']> = z.preprocess(
   rejectPrototypeKey,
-  z
-    .record(consumerName, z.array(eventType).min(1, 'must list at least one event type'))
-    .superRefine((consumers, context) => {
-      const count = Object.keys(consumers).length
-      if (count > MAX_CONSUMERS) {
-        context.addIssue({ code: 'custom', message: `must contain at most ${MAX_CONSUMERS} consumers, not ${count}` })
-      }
-    }),
+  z.record(consumerName, eventTypes).superRefine(checkSize),
 )
 
 export const missedAfterSecondsSchema = z.number().int().min(1).max(MAX_MISSED_AFTER_SECONDS)

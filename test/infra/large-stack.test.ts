@@ -34,6 +34,7 @@ const fullConfig = {
   relays: 8,
   canary: 'on',
   dashboard: 'on',
+  alarms: { consumers: Object.fromEntries(names.slice(0, 20).map((name) => [name, ['OrderPlaced']])) },
 }
 const created =
   (type: string, create = {}) =>
@@ -54,8 +55,8 @@ function addedOneByOne(): Stack {
 }
 
 it.each([
-  ['created queues', created('sqs', { lagThresholdSeconds: 600 }), 310],
-  ['created buses', created('eventbridge'), 210],
+  ['created queues', created('sqs', { lagThresholdSeconds: 600 }), 330],
+  ['created buses', created('eventbridge'), 230],
   ['individually added queues with separate KMS keys', addedOneByOne, 110],
 ])('1,000 routes to 100 %s stay within AWS quotas', (_, create, alarmCount) => {
   const stack = create()

@@ -70,6 +70,10 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     { alarm_consumers: { stock: Array.from({ length: 200 }, (_, index) => `com.example.orders.Type${index}`) } },
     "the destinations, routes and consumers do not fit into a function's environment. Set it to 1.",
   ],
+  too_many_types: [
+    { alarm_consumers: { stock: Array.from({ length: 1000 }, (_, index) => `com.example.orders.Type${index}`) } },
+    'The event types in alarm_consumers must take at most 56000 bytes in the database, so list fewer.',
+  ],
   short_retention: [{ alarm_consumers: { stock: ['Placed'] }, retention_days: 2 }],
   no_routes: [{ destinations: { orders, audit: orders } }, 'routes is missing. With multiple destinations'],
   properties: [

@@ -55,6 +55,9 @@ describe('alarms.consumers in a configuration file', () => {
     [{ ['x'.repeat(101)]: ['Made'] }, `.${'x'.repeat(101)}: its name must be 1 to 100`],
     [{ ['__proto__']: ['Made'] }, ' must not contain a consumer named __proto__'],
     [buildConsumers(21), ' must contain at most 20 consumers, not 21'],
+    // Each type takes 20 bytes, 3 for its quotes and comma, and 38 for its start. The list's brackets add 1.
+    [{ stock: Array(1000).fill('x'.repeat(20)) }, ' must list fewer event types. These 1000 take 61001 bytes'],
+    [{ stock: null }, '.stock must be an array'],
     [['stock'], ' must be an object'],
   ])('rejects %j', (declared, message) => {
     expect(() => parse({ consumers: declared })).toThrow(`alarms.consumers${message}`)
