@@ -146,9 +146,9 @@ export const mutantsOfConsumers: readonly Mutant[] = [
   {
     name: 'repeat-a-wrong-value',
     breaks: 'a payload validation error leaks the invalid value into its message and the logs',
-    file: 'src/client/writer/define-event.ts',
-    find: 'withoutValue(issue)}`,\n      )',
-    replace: 'withoutValue(issue) && issue.message}`)',
+    file: 'src/client/writer/schema-error.ts',
+    find: 'findReason(maskKeys(issue.message, keys), value)',
+    replace: 'findReason(maskKeys(issue.message, keys), value) && issue.message',
     killers: [{ file: 'test/unit/client/define-event.test.ts', test: 'is rejected for an invalid' }],
   },
 ]

@@ -9,6 +9,7 @@ import {
   type NewEvent,
   type ReceivedEvent,
 } from '../../../src/client/drivers/exports.js'
+import { printError } from '../../support/telemetry/printed-error.js'
 
 const definitions = {
   zod: defineEvent('OrderCreated', {
@@ -79,6 +80,64 @@ describe.each(Object.entries(definitions))('an event defined with %s', (_validat
       code: 'InvalidEvent',
     })
     expect(handlerCalls).toEqual([['e1', 42, 'tx']])
+  })
+})
+
+describe('the error for an invalid payload', () => {
+  const reject = (schema: Parameters<typeof defineEvent>[1]['schema'], payload: unknown) =>
+    captureError(() => defineEvent('Paid', { schema })(payload))
+  /** Quotes the value first, as Joi's `pattern()` does. */
+  const quotingSchema = {
+    '~standard': {
+      version: 1 as const,
+      validate: (payload: unknown) => ({
+        issues: [{ message: `"${(payload as { card: string }).card}" fails to match the pattern`, path: ['card'] }],
+      }),
+    },
+  }
+  const shares = { shares: { 'jane@example.com': '12.50' } }
+  const arkShares = type({ shares: { '[string]': 'number' } })
+
+  it.each([
+    ['two ArkType rules', type({ card: 'string.digits == 16' }), { card: 'jane 4111' }, 'payload.card'],
+    ['a value that ArkType escapes', type({ card: 'string.digits == 16' }), { card: '"jane" 41' }, 'payload.card'],
+    [
+      "ArkType's JSON parser",
+      type({ card: 'string.json.parse' }),
+      { card: '{"kind":"a credit card","holder":jane}' },
+      'payload.card',
+    ],
+    ['a validator that quotes the value', quotingSchema, { card: 'jane 4111' }, 'payload.card'],
+    ['a quoted value that contains "but"', quotingSchema, { card: 'jane but 4111' }, 'payload.card'],
+    ['a Zod record', z.object({ shares: z.record(z.string(), z.number()) }), shares, 'payload.shares.*'],
+    ['a strict Zod object', z.object({ shares: z.strictObject({}) }), shares, 'payload.shares'],
+    ['a Valibot record', v.object({ shares: v.record(v.string(), v.number()) }), shares, 'payload.shares.*'],
+    ['an ArkType record', arkShares, shares, 'payload.shares.*'],
+    ['a key that ArkType escapes', arkShares, { shares: { 'jane "but" doe': '1' } }, 'payload.shares.*'],
+    ['a record in an ArkType union', arkShares.or({ total: 'number' }), shares, 'payload'],
+  ])('is printed without data for %s', (_, schema, payload, path) => {
+    const error = reject(schema, payload)
+
+    expect(error.message).toContain(`${path} of Paid is invalid`)
+    expect(printError(error)).not.toContain('jane')
+  })
+
+  it("has a record's exact key in field", () => {
+    expect(reject(arkShares, shares)).toHaveProperty('field', 'payload.shares.jane@example.com')
+  })
+
+  it.each([
+    ['a masked key', arkShares, shares, 'must be a number'],
+    ['a short key', z.record(z.string(), z.number().max(100)), { 1: 200 }, '<=100'],
+    ['a long array', z.array(z.number()).max(1000), Array.from({ length: 2000 }, () => 1), '<=1000 items'],
+    [
+      "a schema's own message",
+      z.object({ status: z.string() }).refine(() => false, 'a paid order needs a date'),
+      { status: 'paid' },
+      'a paid order needs a date',
+    ],
+  ])('says what was expected for %s', (_, schema, payload, expectation) => {
+    expect(reject(schema, payload).message).toContain(expectation)
   })
 })
 
