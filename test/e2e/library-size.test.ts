@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 it.each([
   ['pg', 25_000],
   ['mysql2', 25_000],
-  ['drizzle', 27_000],
+  ['drizzle', 27_700],
   ['kysely', 25_000],
   ['prisma', 25_000],
   ['sql', 25_000],

@@ -38,7 +38,7 @@ describe.each([
   ])('cause a %s for %s without its value, and are stored unchanged', async (type, name, headers) => {
     expect(await writeHeaders(headers)).toEqual(headers)
 
-    expect(warnings).toEqual([{ type, message: expect.stringContaining(` ${name} `) }])
+    expect(warnings).toEqual([{ type, message: expect.stringContaining(` ${name} `) as string }])
     expect(warnings[0]?.message).not.toContain('secret')
   })
 })
