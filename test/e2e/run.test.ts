@@ -84,6 +84,30 @@ describe('an embedded relay', () => {
     expect(await database.query('SELECT destination FROM outbox.routes')).toEqual([{ destination: 'hook' }])
   })
 
+  it('reports a declared consumer as missing events until the file is migrated', async () => {
+    const config = { ...rig.config, alarms: { consumers: { stock: ['OrderPlaced'] } } }
+    const metric = 'outbox_missed_events{installation="shop",consumer="stock"}'
+    const migrate = async (fileConfig: object) => {
+      await writeFile(rig.file, JSON.stringify(fileConfig))
+      const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: database.url() } })
+      expect(await runCli(['migrate', '--config', rig.file], terminal)).toBe(0)
+    }
+    const listDrift = (logs: RelayLogEntry[]) => logs.filter(({ logId }) => logId === 'configuration-drift')
+    onTestFinished(() => migrate(rig.config))
+
+    const before = await startEmbeddedRelay({ config })
+    await expect.poll(() => before.get('/metrics'), pollOptions).toContain(`${metric} 1`)
+    await expect.poll(() => listDrift(before.logs), pollOptions).toHaveLength(1)
+
+    await migrate(config)
+    const after = await startEmbeddedRelay({ config })
+    await expect.poll(() => after.get('/metrics'), pollOptions).toContain(`${metric} 0`)
+
+    const logs: RelayLogEntry[] = []
+    await runRelay({ config, databaseUrl, once: true, log: (entry) => void logs.push(entry) })
+    expect(listDrift(logs)).toEqual([])
+  })
+
   it.each([
     ['a missing databaseUrl', { databaseUrl: undefined }, 'databaseUrl is missing'],
     [

@@ -1,3 +1,4 @@
+export type * from './consumer-store.js'
 export type * from './database.js'
 export type * from './optional-stores.js'
 export type * from './publisher.js'

@@ -1,11 +1,12 @@
 // Ports for the optional Debezium and adoption features. The delivery loop uses only `OutboxStore`.
 
 import type { FeedRecord, ReplicationSlot } from '../model/debezium.js'
+import type { ConsumerStore } from './consumer-store.js'
 import type { SqlCallOptions } from './database.js'
 import type { OutboxStore } from './store.js'
 
 /** The store including its optional features, for code that creates publishers or monitors the outbox. */
-export type FullStore = OutboxStore & DebeziumStore & AdoptionStore
+export type FullStore = OutboxStore & DebeziumStore & AdoptionStore & ConsumerStore
 
 /** Used only if the outbox has a `debezium` destination. */
 export interface DebeziumStore {

@@ -1,6 +1,7 @@
 import { longestRequestTimeoutMs } from '../../config/destinations.js'
 import type { ProcessSettings } from '../../config/file/process-config.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { toExpectedConsumers } from '../../core/model/consumer-declaration.js'
 import { databaseRoles } from '../../core/model/database-user.js'
 import { type Deadline, deadlineAfter, unlessStopped } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
@@ -16,7 +17,7 @@ import type { JobRun } from '../job.js'
 import { createMonitor } from '../monitor.js'
 import { openOutbox, type OutboxHandle } from '../outbox.js'
 import { createRelay, END_OF_PASS_MS } from '../relay.js'
-import { findDrift, findRoutingDrift, findSettingDrift, type RoutingDifference } from './drift.js'
+import { findConsumerDrift, findDrift, findRoutingDrift, findSettingDrift, type RoutingDifference } from './drift.js'
 import { Health } from './health.js'
 import { countWaiting, findObstacles, isWorthWaiting, type Leftovers } from './leftovers.js'
 import type { ProcessTelemetry } from './telemetry.js'
@@ -126,9 +127,11 @@ export class ProcessJobs {
   async monitor(): Promise<void> {
     const { settings } = this
     const runSeconds = this.#runSeconds()
+    const watchedConsumers = Object.keys(settings.expectedConsumers?.consumers ?? {})
     const backlogs = await this.telemetry.replaceGauges('monitor', async (telemetry) => {
       await this.#checkSchema()
-      return createMonitor({ ...this.#outbox, settings, telemetry })(this.#createRun(this.#timeoutMs))
+      const monitor = createMonitor({ ...this.#outbox, settings: { ...settings, watchedConsumers }, telemetry })
+      return monitor(this.#createRun(this.#timeoutMs))
     })
 
     const names = Object.keys(settings.destinations)
@@ -148,9 +151,21 @@ export class ProcessJobs {
       ...[...findDrift(settings.destinations, backlogs)].map(([destination, problem]) => ({ destination, problem })),
       ...findRoutingDrift(settings, await this.#readRouting()),
       ...findSettingDrift(settings, digests),
+      ...(await this.#findConsumerDrift()),
     ]
 
     this.#logNewDrift(differences)
+  }
+
+  /** Compares only declared consumers because a stack's monitor may check those that this file omits. */
+  async #findConsumerDrift(): Promise<readonly RoutingDifference[]> {
+    const { expectedConsumers } = this.settings
+    if (expectedConsumers === null) {
+      return []
+    }
+
+    const declaration = await this.#outbox.store.readConsumerDeclaration(this.#createRun(this.#timeoutMs))
+    return findConsumerDrift(expectedConsumers, toExpectedConsumers(declaration))
   }
 
   #logNewDrift(differences: readonly RoutingDifference[]): void {

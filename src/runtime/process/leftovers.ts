@@ -37,6 +37,7 @@ export function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
  */
 const OBSTACLES: readonly (readonly [MetricName, string])[] = [
   ['LostEvents', 'some events are not in any queue and have no delivery record. See "outbox doctor"'],
+  ['MissedEvents', 'a consumer missed delivered events or cannot be checked. See "outbox status"'],
   ['RefusedRows', 'some rows in an adopted table were not converted to events. See "outbox status"'],
   ['DebeziumLogDown', 'records for Debezium are not being written to the database log. See "outbox status"'],
 ]

@@ -86,9 +86,10 @@ export class ProcessTelemetry implements Telemetry {
     }
   }
 
-  /** Returns a metric from the monitor's last run, or 0 if it wasn't emitted. */
+  /** Returns a metric's highest value in the monitor's last run, or 0 if it wasn't emitted. */
   measured(name: MetricName): number {
-    return this.#gauges.get('monitor')?.find((sample) => sample.name === name)?.value ?? 0
+    const samples = (this.#gauges.get('monitor') ?? []).filter((sample) => sample.name === name)
+    return Math.max(0, ...samples.map(({ value }) => value))
   }
 
   totals(): { readonly delivered: number; readonly failed: number } {

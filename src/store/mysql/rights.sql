@@ -22,4 +22,6 @@ GRANT SELECT ON outbox.adoptions TO outbox_monitor
 //
 GRANT SELECT ON outbox.adoption_moves TO outbox_monitor
 //
+GRANT SELECT (consumer_positions) ON outbox.event_scan TO outbox_monitor
+//
 GRANT SELECT ON outbox.* TO outbox_operator

@@ -16,6 +16,7 @@ import { mutantsOfRejections } from './rejections.js'
 import { mutantsOfRelays } from './relays.js'
 import { mutantsOfScaling } from './scaling.js'
 import { mutantsOfRefusedRows } from './refused-rows.js'
+import { mutantsOfMissedEvents } from './missed-events.js'
 import { mutantsOfSilentFaults } from './silent-faults.js'
 import { mutantsOfTheConsole } from './console.js'
 import { mutantsOfTheDoorbell } from './doorbell.js'
@@ -45,6 +46,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfDebezium,
   ...mutantsOfRefusedRows,
   ...mutantsOfSilentFaults,
+  ...mutantsOfMissedEvents,
   ...mutantsOfScaling,
   ...mutantsOfOperators,
   ...mutantsOfActions,

@@ -16,6 +16,8 @@ export const steadyStateRows: readonly GrowthRow[] = [
     play: pruneAgedInbox,
   },
   { name: 'recording a relay run after a week of heartbeats', size: 1000, inCi: true, play: recordRun },
+  // A page has 20,000 receipts.
+  { name: 'a search for missed events', size: 21_000, play: findMissedEvents },
 ]
 
 const analyze = ({ engine, session }: PlanRig, table: string): Promise<unknown> =>
@@ -74,4 +76,23 @@ async function recordRun(rig: PlanRig, size: number): Promise<Work> {
 
   expect(await query(`SELECT 1 FROM outbox.passes WHERE id = 'run${size}'`)).toEqual([])
   return { bounded: { 'recording a run': entries } }
+}
+
+async function findMissedEvents(rig: PlanRig, size: number): Promise<Work> {
+  const { query, measure, store } = rig.session
+  await installEmptyInbox(rig.engine, rig.session)
+  await analyze(rig, 'inbox_events')
+
+  // The consumer handled every second event.
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, event_type, seq)
+    SELECT ${rig.uuid}, 'q', ${rig.nowPlusMs('(-1.0 * i)')}, 'delivered', 1, 'Placed', i FROM ${rig.series(size)}`)
+  await query(`INSERT INTO outbox.inbox_events (consumer, event_id)
+    SELECT 'stock', CONCAT(event_id, '') FROM outbox.receipts WHERE seq % 2 = 0`)
+
+  const consumer = { name: 'stock', types: [{ eventType: 'Placed', sinceMs: 0 }] }
+  const { entries, result } = await measure(() => store.findMissedEvents({ consumer, fromMs: 0, untilMs: Date.now() }))
+
+  expect(result.isPartial).toBe(true)
+  expect(result.events).toBeGreaterThanOrEqual(10_000)
+  return { bounded: { 'one page': entries } }
 }

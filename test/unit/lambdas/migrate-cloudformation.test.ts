@@ -140,6 +140,7 @@ const stored = { OUTBOX_SETTINGS_REVISION: 'one' }
 it.each<[situation: string, requested: Environment, own: Environment, expected: boolean]>([
   ['a different migration timeout is not', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
   ['a different backlog alarm threshold is', { ...settings, OUTBOX_BACKLOG_AGE_SECONDS: '77' }, settings, true],
+  ['a different declaration of consumers is', { ...settings, OUTBOX_EXPECTED_CONSUMERS: '{}' }, settings, true],
   ['another installation name is', { ...settings, OUTBOX_INSTALLATION: 'billing' }, settings, true],
   ['no OUTBOX_ROUTES is', {}, settings, true],
   ['the same settings revision is not', stored, stored, false],

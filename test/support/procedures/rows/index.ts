@@ -5,6 +5,7 @@ import { changeRows } from './changes.js'
 import { connectionRows } from './connections.js'
 import { consumerRows } from './consumers.js'
 import { destinationRows } from './destinations.js'
+import { missedEventsRows } from './missed-events.js'
 import { mistakeRows } from './mistakes.js'
 import { moveRows } from './moves.js'
 import { replayRows } from './replays.js'
@@ -16,6 +17,7 @@ export const rows: readonly Row[] = [
   ...replayRows,
   ...wrongReplayRows,
   ...consumerRows,
+  ...missedEventsRows,
   ...changeRows,
   ...connectionRows,
   ...moveRows,

@@ -1,0 +1,60 @@
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
+
+const inDatabase = (test: string): Mutant['killers'] => [{ file: 'test/db/queue/missed-events.test.ts', test }]
+const inUnitTest = (test: string): Mutant['killers'] => [{ file: 'test/unit/core/consumer-checks.test.ts', test }]
+
+/** Changes find_missed_events on PostgreSQL, and makes the same change on MySQL. */
+function changeSearch(postgres: readonly [string, string], mysql: readonly [string, string]) {
+  return {
+    file: postgresFunction('find_missed_events'),
+    find: postgres[0],
+    replace: postgres[1],
+    mysql: { file: mysqlFunction('find_missed_events'), find: mysql[0], replace: mysql[1] },
+  }
+}
+
+/** Mutants for the check that compares deliveries with consumers' inboxes. */
+export const mutantsOfMissedEvents: readonly Mutant[] = [
+  {
+    name: 'scan-past-a-missed-event',
+    breaks: 'the alarm clears while events are still missing',
+    ...changeSearch(['COALESCE(v_first, v_until)', 'v_until'], ['COALESCE(v_first_ms, v_end_ms)', 'v_end_ms']),
+    killers: inDatabase('is reported after missedAfter until it is recorded'),
+  },
+  {
+    name: 'miss-an-event-that-is-still-queued',
+    breaks: 'a paused destination looks like a loss',
+    ...changeSearch(['AND replay_id IS NULL OFFSET 0', 'AND false OFFSET 0'], ['queued.replay_id IS NULL', 'FALSE']),
+    killers: inDatabase('counts once after it leaves its last queue'),
+  },
+  {
+    name: 'let-a-waiting-replay-hide-a-missed-event',
+    breaks: 'the alarm clears although the consumer has received nothing',
+    ...changeSearch(['AND replay_id IS NULL OFFSET 0', 'OFFSET 0'], ['queued.replay_id IS NULL', 'TRUE']),
+    killers: inDatabase('is still reported after'),
+  },
+  {
+    name: 'miss-events-from-before-the-declaration',
+    breaks: "a deployment that adds a type raises its consumer's alarm",
+    file: 'src/core/model/consumer-declaration.ts',
+    find: 'sinceMs: graceEndMs',
+    replace: 'sinceMs: nowMs',
+    killers: inDatabase('an event is not reported as missed if it'),
+  },
+  {
+    name: 'keep-the-declaration-after-a-takeover',
+    breaks: "a copy of the database advises replaying the original's events",
+    file: 'src/core/model/consumer-declaration.ts',
+    find: 'stored?.installation === installation ? stored.consumers : []',
+    replace: 'stored?.consumers ?? []',
+    killers: inDatabase('is no longer reported when'),
+  },
+  {
+    name: 'ignore-a-scan-that-falls-behind',
+    breaks: 'events expire before the monitor checks them, and no alarm fires',
+    file: 'src/core/optional/consumer-scan.ts',
+    find: 'this.#lagMs >= previousLagMs',
+    replace: 'previousLagMs < 0',
+    killers: inUnitTest('if a scan'),
+  },
+]
