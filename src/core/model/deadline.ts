@@ -21,3 +21,6 @@ export function earlierDeadline(a: Deadline, b: Deadline): Deadline {
 export function unlessStopped(deadline: Deadline, stop: AbortSignal | undefined): Deadline {
   return { remainingMs: () => (stop?.aborted === true ? 0 : deadline.remainingMs()) }
 }
+
+/** Our timeout errors contain this phrase, as do AWS's. `isTimeout` recognizes both by it. */
+export const TIMED_OUT = 'timed out'

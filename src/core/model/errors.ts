@@ -1,3 +1,5 @@
+import { inheritAdvice } from './general-advice.js'
+
 interface CauseOptions {
   /** The underlying error. */
   readonly cause?: unknown
@@ -20,6 +22,7 @@ export class OutboxError extends Error {
     super(message, options)
     this.name = new.target.name
     this.code = code
+    inheritAdvice(this, options?.cause)
   }
 }
 

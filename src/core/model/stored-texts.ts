@@ -20,6 +20,9 @@ export const LIMIT_SOURCE = {
 /** Ends the error of an event whose type is too long for a RabbitMQ routing key. */
 export const SET_ROUTING_KEY = ": set the destination's routingKey"
 
+/** Appears in the error of an event that can't be sent because of the destination's header mapping. */
+export const MAPPED_HEADER = 'mapped header'
+
 /** The reason that `find_row_problem` stores for a refused row with an invalid payload. */
 export const PAYLOAD_NOT_JSON = 'payload is not JSON'
 

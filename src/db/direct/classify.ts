@@ -1,5 +1,6 @@
 import { OutboxError, SqlError } from '../../core/model/errors.js'
-import { suggestServerErrorFix, formatFailureMessage } from '../shared/failure-message.js'
+import { type Advice, formatMessage, withParts } from '../../core/model/general-advice.js'
+import { suggestServerErrorFix, formatFailureSummary } from '../shared/failure-message.js'
 import type { Failure } from '../shared/retry.js'
 import {
   classifyServerError,
@@ -191,13 +192,9 @@ function getErrorDetails(error: unknown): ErrorDetails {
 function createFailure(
   [kind, strategy]: Classification,
   { name, message, codes }: ErrorDetails,
-  advice?: string,
+  advice?: Advice,
 ): Failure {
-  return {
-    error: new SqlError(kind, formatFailureMessage(name, codes.sqlState, message, advice), {
-      errorName: name,
-      ...codes,
-    }),
-    strategy,
-  }
+  const parts = { summary: formatFailureSummary(name, codes.sqlState, message), advice }
+  const error = new SqlError(kind, formatMessage(parts), { errorName: name, ...codes })
+  return { error: withParts(error, parts), strategy }
 }

@@ -1,9 +1,11 @@
+import { TIMED_OUT } from '../../core/model/deadline.js'
+
 /** Thrown when the caller stops waiting. The operation itself might still be running. */
 export class TimeoutError extends Error {
   readonly code = 'TimeoutError'
 
   constructor(description: string) {
-    super(`timed out waiting for ${description}`)
+    super(`${TIMED_OUT} waiting for ${description}`)
   }
 }
 

@@ -43,7 +43,7 @@ export function resolveCallDeadline(
 
 /**
  * The interface for all connection types. Implementations send calls through `callWithRetries`, classify server errors
- * with `classifyServerError` and format them with `formatFailureMessage`.
+ * with `classifyServerError` and format them with `formatFailureSummary`.
  */
 export interface DatabaseHandle extends SqlDatabase {
   /**

@@ -1,6 +1,7 @@
 import type { Clock, Random } from '../../core/model/clock.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
+import { inheritAdvice } from '../../core/model/general-advice.js'
 
 const backoffBaseMs = 100
 const backoffCapMs = 5_000
@@ -160,10 +161,7 @@ function asAmbiguous(error: SqlError): SqlError {
     return error
   }
 
-  return new SqlError('ambiguous', `an earlier attempt may have run; the last one failed with ${error.message}`, {
-    errorName: error.errorName,
-    sqlState: error.sqlState,
-    errorNumber: error.errorNumber,
-    cause: error.cause,
-  })
+  const message = `an earlier attempt may have run; the last one failed with ${error.message}`
+  const { errorName, sqlState, errorNumber, cause } = error
+  return inheritAdvice(new SqlError('ambiguous', message, { errorName, sqlState, errorNumber, cause }), error)
 }

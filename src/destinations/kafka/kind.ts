@@ -2,7 +2,12 @@ import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { RETRY_AFTER } from '../../core/model/outcome.js'
 import { arn, kafkaTopic, property, networkProperties } from '../shared/config-property.js'
-import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
+import {
+  checkCredentials,
+  credentialPlaceholders,
+  credentialProperties,
+  SECRET_PROPERTY_NAMES,
+} from '../shared/credentials.js'
 import { isLoopback } from '../shared/endpoint-url.js'
 import { checkRecordOptions, recordProperties } from '../shared/kafka-options.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
@@ -152,7 +157,7 @@ function findAuthProblem({
     return 'supports clusterArn only when auth is "iam"'
   }
   if (auth !== undefined && auth !== 'iam' && (secretArn ?? secretEnv) === undefined) {
-    return `sets auth to "${auth}", which requires secretArn or secretEnv`
+    return `sets auth to "${auth}", which requires ${SECRET_PROPERTY_NAMES}`
   }
   if ((auth === 'iam' || auth === 'plain') && tls === false && !isLocal(bootstrapServers)) {
     return `sets auth to "${auth}" and tls to false, which would send the credentials unencrypted. Remove tls`

@@ -7,6 +7,7 @@ import {
   credentialPlaceholders,
   credentialProperties,
   quoteOrRedactName,
+  SECRET_PROPERTY_NAMES,
 } from '../shared/credentials.js'
 import { endpointUrl, isLoopback } from '../shared/endpoint-url.js'
 import { brokerHeaderName, headersProperty, withoutReservedNames } from '../shared/header-mapping.js'
@@ -139,7 +140,7 @@ export const rabbitmq = defineKind({
 
     throw new ConfigurationError(
       path,
-      `${path} needs secretArn or secretEnv. RabbitMQ's "guest" user works only on localhost`,
+      `${path} needs ${SECRET_PROPERTY_NAMES}. RabbitMQ's "guest" user works only on localhost`,
     )
   },
   toSettings: (config) => config,

@@ -3,6 +3,9 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { arn, keyArn, property } from './config-property.js'
 import type { ErrorAdvice } from './kind.js'
 
+/** Names the credential properties in messages. The construct replaces this phrase with its `secret` prop. */
+export const SECRET_PROPERTY_NAMES = 'secretArn or secretEnv'
+
 /** Properties that reference a destination's credentials. They never contain the credentials themselves. */
 export const credentialProperties = {
   secretArn: property(

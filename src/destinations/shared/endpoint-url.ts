@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { SECRET_PROPERTY_NAMES } from './credentials.js'
 
 export function isLoopback({ hostname }: URL): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|\[::1\])$/.test(hostname)
@@ -18,7 +19,7 @@ export function endpointUrl(
   return z.string().superRefine((text, context) => {
     const url = URL.canParse(text) && !/\s/.test(text) ? new URL(text) : undefined
     if (url !== undefined && url.username + url.password !== '') {
-      context.addIssue('must not contain a user or password: store them in a secret and set secretArn or secretEnv')
+      context.addIssue(`must not contain a user or password: store them in a secret and set ${SECRET_PROPERTY_NAMES}`)
     } else if (url === undefined || url.hostname === '' || !isAllowed(url)) {
       const explanation = url && explain?.(url)
       context.addIssue(explanation === undefined ? rule : `${rule}. ${explanation}`)

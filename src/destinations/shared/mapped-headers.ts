@@ -1,5 +1,6 @@
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { HeaderMapping, HeaderSource } from '../../core/model/header-source.js'
+import { MAPPED_HEADER } from '../../core/model/stored-texts.js'
 import type { EncodingFailure } from './message-text.js'
 import { parseObject } from './cloud-event-headers.js'
 import { formatRfc3339 } from './cloud-event.js'
@@ -64,7 +65,7 @@ export function mapHeaders(
   if (bytes <= maxBytes) {
     return { ok: true, headers }
   }
-  const reason = `the mapped headers total ${bytes} bytes, which exceeds the destination's limit of ${maxBytes}: move long values to the payload`
+  const reason = `the ${MAPPED_HEADER}s total ${bytes} bytes, which exceeds the destination's limit of ${maxBytes}: move long values to the payload`
   return { ok: false, code: 'HeadersTooLarge', reason }
 }
 
@@ -128,7 +129,7 @@ function parseHeaders(json: string | null): ReadonlyMap<string, string | object 
 
 function createHeaderFailure(name: string, source: HeaderSource, problem: string): EncodingFailure {
   const origin = 'header' in source ? `header "${source.header}"` : 'column' in source ? source.column : 'value'
-  const reason = `the event's ${origin} ${problem}, which the destination does not allow in the mapped header "${name}": write the event again with a valid value, or change the destination's header mapping`
+  const reason = `the event's ${origin} ${problem}, which the destination does not allow in the ${MAPPED_HEADER} "${name}": write the event again with a valid value, or change the destination's header mapping`
   return { ok: false, code: 'InvalidHeader', reason }
 }
 

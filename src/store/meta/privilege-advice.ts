@@ -1,16 +1,11 @@
 import { OutboxError, SqlError } from '../../core/model/errors.js'
+import { replaceAdvice } from '../../core/model/general-advice.js'
 import { resolveEngine } from '../engine.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
 import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/engine-port.js'
 
 /** The MySQL error for a missing global privilege. Outbox roles never have global privileges. */
 const GLOBAL_PRIVILEGE_DENIED = 1227
-
-/**
- * Matches the generic permission advice that we replace. If nothing matches, the specific advice is simply appended.
- */
-const GENERAL_ADVICE =
-  /[;:] (?:the user of .* lacks a permission|if it belongs to the outbox|grant it outbox_|grant USAGE|migrate as an).*$/
 
 function isPermissionError(error: unknown): boolean {
   if (error instanceof SqlError) {
@@ -27,7 +22,7 @@ export async function explainMigrationError(
 ): Promise<never> {
   const { cause } = error as Error
   if (isPermissionError(error) || (cause instanceof SqlError && cause.errorNumber === GLOBAL_PRIVILEGE_DENIED)) {
-    await replaceAdvice(error as Error, context, (advisor) => advisor.forMigration(context, subject))
+    await addSpecificAdvice(error as Error, context, (advisor) => advisor.forMigration(context, subject))
   }
   throw error
 }
@@ -42,7 +37,7 @@ export async function explainMissingRoles(
   roles: readonly string[],
 ): Promise<never> {
   if (isPermissionError(error)) {
-    await replaceAdvice(error as Error, context, (advisor) => advisor.forRoles(context, roles))
+    await addSpecificAdvice(error as Error, context, (advisor) => advisor.forRoles(context, roles))
   }
   throw error
 }
@@ -52,8 +47,7 @@ export async function readLimitations(context: PrivilegeContext): Promise<readon
   return (await resolveEngine(context.database, context)).privileges.readLimitations(context)
 }
 
-/** Modifies the message in place because callers depend on the error's class and codes. */
-async function replaceAdvice(
+async function addSpecificAdvice(
   error: Error,
   context: PrivilegeContext,
   suggestFix: (advisor: PrivilegeAdvisor) => Promise<string | undefined>,
@@ -61,7 +55,7 @@ async function replaceAdvice(
   try {
     const advice = await suggestFix((await resolveEngine(context.database, context)).privileges)
     if (advice !== undefined) {
-      error.message = `${error.message.replace(GENERAL_ADVICE, '')}; ${advice}`
+      replaceAdvice(error, advice)
     }
   } catch (failure) {
     // Don't let a failed diagnosis hide the original error.

@@ -1,4 +1,5 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
+import { formatMessage, getSummary, type MessageParts, withParts } from '../../core/model/general-advice.js'
 import type { SqlResult, SqlTransaction } from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine, PlanFile, SchemaFile } from '../schema/port.js'
 import { migrationTransaction, formatFilesLabel } from '../schema/migration-transaction.js'
@@ -222,12 +223,12 @@ async function runDdl(
     }
     if (accessDeniedErrors.includes(error.errorNumber)) {
       // Remove the generic advice to run the migration first, which doesn't apply here.
-      const reason = error.message.replace(/; if it belongs to the outbox.*/, '')
-      throw new SchemaError(
-        `${name}: could not be applied to schema "${context.schema}": ${reason}; migrate as an administrator, or grant this user ` +
-          `ALL ON ${quotedSchema(context.schema)}.* WITH GRANT OPTION and CREATE ROLE, PROCESS ON *.*`,
-        { cause: error },
-      )
+      const summary = `${name}: could not be applied to schema "${context.schema}": ${getSummary(error)}`
+      const fix =
+        'migrate as an administrator, or grant this user ' +
+        `ALL ON ${quotedSchema(context.schema)}.* WITH GRANT OPTION and CREATE ROLE, PROCESS ON *.*`
+      const parts: MessageParts = { summary, advice: { kind: 'missing-privilege', fix } }
+      throw withParts(new SchemaError(formatMessage(parts), { cause: error }), parts)
     }
 
     if (!untrustedCreatorErrors.includes(error.errorNumber)) {
