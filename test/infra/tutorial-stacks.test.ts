@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import type { App, Stack } from 'aws-cdk-lib'
-import { Match, Template } from 'aws-cdk-lib/assertions'
+import { Capture, Match, Template } from 'aws-cdk-lib/assertions'
 import { expect, it, vi } from 'vitest'
 import { getWarningIds, temporaryApp } from './synthesis.js'
 
@@ -51,6 +51,18 @@ it("the tutorial states the time until the warehouse consumer's last attempt", (
 
   const retryHours = ((attempts - 1) * delayMinutes) / 60
   expect(tutorial).toContain(`gives you ${retryHours} hours`)
+})
+
+it("the tutorial's missedAfter outlasts the retries of both consumers", () => {
+  const declaration = new Capture()
+  const Variables = { OUTBOX_EXPECTED_CONSUMERS: declaration }
+  Template.fromStack(shop).hasResourceProperties('AWS::Lambda::Function', { Environment: { Variables } })
+  const { afterSeconds } = JSON.parse(declaration.asString()) as { afterSeconds: number }
+
+  const retrySeconds = [shop, warehouse]
+    .map(getRetries)
+    .map(({ attempts, delayMinutes }) => attempts * delayMinutes * 60)
+  expect(afterSeconds).toBeGreaterThan(Math.max(...retrySeconds))
 })
 
 it("the tutorial's stacks have no warnings", () => {
