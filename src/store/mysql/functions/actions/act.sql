@@ -1,8 +1,10 @@
--- Applies an operator's action to queued events, writes the audit log, and returns the number of events. A repeated p_request
--- returns the earlier result and changes nothing. apply_action.sql describes the actions.
+-- Applies an operator's action to queued events, records it in the audit log and returns the number
+-- of affected events. Repeating a recorded p_request returns the earlier result and has no effect.
+-- For the actions, see apply_action.sql.
 --
--- The caller has chosen the events (mysql/operations.ts), because this function must know its destination locks before it reads.
--- p_events is a JSON array of {"seq", "destination"}.
+-- p_events is a JSON array of {"seq", "destination"}. The caller selects these events in
+-- mysql/operations.ts because this function must know which destinations to lock before it reads
+-- anything.
 CREATE FUNCTION outbox.act(
   p_action VARCHAR(20),
   p_events LONGTEXT,
@@ -30,8 +32,8 @@ BEGIN
     GROUP BY chosen.destination;
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
 
-  -- This takes the destination locks in name order, as lock_destinations() does. It also inserts the row of a destination that a
-  -- writer misspelled, which has none to lock yet.
+  -- Lock the destinations in name order, like lock_destinations(). Use an upsert because a
+  -- destination that a writer misspelled doesn't have a row to lock yet.
   INSERT INTO destinations (name, configured)
   SELECT DISTINCT given.name, FALSE
   FROM JSON_TABLE(
@@ -47,7 +49,7 @@ BEGIN
     RETURN v_earlier_result;
   END IF;
 
-  -- The events are checked again, because they may have changed during the wait for the locks.
+  -- Check the events again because they might have changed while this call waited for the locks.
   CALL choose_again(p_action, p_filter, p_events, v_events);
   IF v_events IS NULL THEN
     RETURN 0;

@@ -1,14 +1,16 @@
--- Applies an operator's action to events of one queue. p_seqs is a JSON array of their seq. The caller is act(), which holds the
--- destination locks.
+-- Applies an operator's action to events at one destination. p_seqs is a JSON array of their seq
+-- values. The caller, act(), holds the destination locks.
 --
---   send          Makes the events due now, even if they wait for a retry, a schedule or a destination that was down.
---   redrive       Retries failed events at their old position.
---   release       Lets the keys of failed events continue without them.
---   reroute       Moves the events to the queue of p_target, at their old position.
+-- Actions:
+--   send          Makes the events due now, overriding any retry delay, schedule or backoff.
+--   redrive       Retries failed events at their original position in the queue.
+--   release       Clears the keys of failed events so that later events can continue.
+--   reroute       Moves the events to p_target, preserving their position.
 --   discard       Removes the events without delivering them.
---   acknowledge   Stops the events from raising alarms.
+--   acknowledge   Prevents the events from triggering alarms.
 --
--- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. A scan would lock gaps in which services insert.
+-- STRAIGHT_JOIN and FORCE INDEX force one lookup per event. A scan would lock gaps that writers
+-- insert into.
 CREATE PROCEDURE outbox.apply_action(
   p_action VARCHAR(20),
   p_destination VARCHAR(255),
@@ -69,7 +71,7 @@ BEGIN
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
       ON queued.seq = chosen.seq
       AND queued.destination = p_destination
-    -- The event may be in the target's queue already.
+    -- Skip events that are already in the target queue.
     ON DUPLICATE KEY UPDATE seq = queue.seq;
   END IF;
 

@@ -1,13 +1,16 @@
--- Returns the number of events that a request has already changed, or NULL if it is not in the audit log.
--- A request whose response was lost is retried, and the two attempts can overlap. So the caller takes its locks first, and the
--- second attempt waits there for the first.
+-- Returns the number of events that a request already changed, or NULL if the request isn't in the
+-- audit log.
+--
+-- If a response is lost, the request is retried, and the two attempts can overlap. The caller must
+-- take its locks first so that the second attempt waits for the first.
 CREATE FUNCTION outbox.done_before(p_request CHAR(36))
 RETURNS INT
 READS SQL DATA
 BEGIN
   DECLARE v_events INT;
 
-  -- A SELECT ... INTO reads the snapshot. A subquery in RETURN would lock the gap in which the request is missing.
+  -- SELECT ... INTO reads the snapshot without locking. A subquery in RETURN would take a gap lock
+  -- if the request is missing.
   SELECT MAX(entry.events)
   INTO v_events
   FROM audit entry

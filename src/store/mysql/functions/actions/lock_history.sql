@@ -1,9 +1,13 @@
--- Makes replays, repairs and cleanup take turns, so that each sees what the one before it did to events and receipts.
--- A function must call this before it reads anything, because its only snapshot begins with its first SELECT.
+-- Serializes operations such as replays, repairs and cleanup so that each one sees the previous
+-- one's changes to events and receipts.
+--
+-- A function must call this procedure before reading anything. It has a single snapshot, which
+-- starts at its first SELECT.
 CREATE PROCEDURE outbox.lock_history()
 MODIFIES SQL DATA
 BEGIN
-  -- This UPDATE only locks the row. SELECT ... FOR UPDATE would ask for the privileges of the caller instead of the owner.
+  -- Lock the row using a no-op UPDATE. SELECT ... FOR UPDATE would check the caller's privileges
+  -- instead of the definer's.
   UPDATE meta
   SET schema_version = schema_version;
 END

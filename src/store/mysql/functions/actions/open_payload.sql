@@ -1,9 +1,10 @@
--- Records in the audit log that an operator read the payload of an event. A repeated p_request changes nothing.
+-- Records in the audit log that an operator read an event's payload. Repeating p_request has no
+-- effect.
 CREATE FUNCTION outbox.open_payload(p_id CHAR(36), p_actor VARCHAR(255), p_request CHAR(36))
 RETURNS BOOLEAN
 MODIFIES SQL DATA
 BEGIN
-  -- INSERT IGNORE would also hide a failed check, such as that of an empty actor.
+  -- Avoid INSERT IGNORE, which would also hide constraint violations such as an empty actor.
   INSERT INTO audit (actor, action, reason, filter, request, events)
   VALUES (p_actor, 'read', 'the payload', JSON_OBJECT('ids', JSON_ARRAY(p_id)), p_request, 1)
   ON DUPLICATE KEY UPDATE events = 1;

@@ -1,7 +1,11 @@
--- Queues the events that are in no queue and have no receipt, because they were written while the trigger was missing.
+-- Queues lost events, which aren't in any queue and have no receipt because they were written while
+-- the trigger was missing. If p_request is NULL, it only counts them.
 --
--- One call examines the p_scan events after p_after, or the first ones if that is NULL. It returns {"next_after", "lost"}: the
--- next p_after, which is null after the last page, and the number of lost events. If p_request is NULL, it only counts them.
+-- Each call examines the next p_scan events after the ID p_after. For the first page, specify NULL.
+--
+-- Returns a JSON object with these fields:
+--   next_after   The p_after value for the next call, or null after the last page.
+--   lost         The number of lost events on this page.
 CREATE FUNCTION outbox.repair(p_after CHAR(36), p_scan INT, p_actor VARCHAR(255), p_reason LONGTEXT, p_request CHAR(36))
 RETURNS JSON
 MODIFIES SQL DATA
@@ -10,13 +14,15 @@ BEGIN
   DECLARE v_last_id CHAR(36);
   DECLARE v_lost JSON;
 
-  -- Repairs take turns. Otherwise one could queue an event that another has queued and a relay has delivered since.
+  -- Serialize repairs. Otherwise, this call could queue an event that another repair just queued
+  -- and a relay already delivered.
   CALL lock_history();
   SET v_earlier_result = done_before(p_request);
 
   WITH page AS (
     SELECT event.id
-    FROM events event FORCE INDEX (PRIMARY) -- Stale statistics could suggest a scan of another index, and a sort.
+    -- With stale statistics, MySQL might scan another index and sort the result.
+    FROM events event FORCE INDEX (PRIMARY)
     WHERE event.id > COALESCE(p_after, '')
     ORDER BY event.id
     LIMIT p_scan
@@ -28,7 +34,8 @@ BEGIN
         AND 0 = (SELECT COUNT(*) FROM receipts receipt WHERE receipt.event_id = page.id) AS is_lost
     FROM page
   )
-  -- MySQL's aggregates have no FILTER, so v_lost has a null for each event that is not lost.
+  -- MySQL's aggregates don't support FILTER, so v_lost contains a null for each event that isn't
+  -- lost.
   SELECT COUNT(*), MAX(id), COUNT(IF(is_lost, 1, NULL)), JSON_ARRAYAGG(IF(is_lost, JSON_OBJECT('id', id), NULL))
   INTO v_page_size, v_last_id, v_lost_count, v_lost
   FROM examined;

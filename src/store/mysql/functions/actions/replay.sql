@@ -1,7 +1,9 @@
--- Queues delivered or discarded events once more, with the same ids, behind what is queued now, and returns their number. With
--- p_again, consumers' inboxes handle them again. A repeated p_request returns the earlier result and changes nothing.
+-- Appends delivered or discarded events to the queues again, with their original IDs, and returns
+-- the number of new queue rows. If p_again is true, consumers' inboxes process the events again.
+-- Repeating a recorded p_request returns the earlier result and has no effect.
 --
--- The caller has chosen the events (mysql/operations.ts). p_events is a JSON array of {"id", "destination"}, in their order.
+-- p_events is a JSON array of {"id", "destination"}, in replay order. The caller selects these
+-- events in mysql/operations.ts.
 CREATE FUNCTION outbox.replay(
   p_events LONGTEXT,
   p_replay_id CHAR(36),
@@ -16,7 +18,8 @@ MODIFIES SQL DATA
 BEGIN
   DECLARE v_earlier_result, v_queued_rows INT;
 
-  -- This lock keeps cleanup away from the events. Those that it has deleted already are skipped.
+  -- Block cleanup while the events are requeued. Any events that cleanup already deleted are
+  -- skipped.
   CALL lock_history();
 
   SET v_earlier_result = done_before(p_request);

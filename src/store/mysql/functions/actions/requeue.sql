@@ -1,19 +1,22 @@
--- Appends stored events to the queues again, in the order of p_events, and sets p_queued_rows to the number of new queue rows.
--- p_events is a JSON array of {"id", "destination"}. An event without a destination is routed like a new event.
--- The caller holds the lock of lock_history().
+-- Appends stored events to the queues again, in the order of p_events, and sets p_queued_rows to
+-- the number of new queue rows. p_events is a JSON array of {"id", "destination"}. An event without
+-- a destination is routed like a new event.
+--
+-- The caller must have called lock_history().
 CREATE PROCEDURE outbox.requeue(p_events JSON, p_replay_id CHAR(36), p_again BOOLEAN, OUT p_queued_rows INT)
 MODIFIES SQL DATA
 BEGIN
-  -- The trigger enqueue explains these two.
+  -- These two values match the enqueue trigger. For details, see enqueue.sql.
   DECLARE c_row_overhead_bytes INT DEFAULT 300;
   DECLARE c_max_inline_payload_bytes INT DEFAULT 48000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  -- The trigger enqueue explains this second.
+  -- Like the enqueue trigger, don't treat a keyed event as scheduled if it's due within a second.
   DECLARE v_nearly_now DATETIME(3) DEFAULT v_now + INTERVAL 1 SECOND;
   DECLARE v_new_rows JSON;
 
-  -- The INSERT below locks what it reads, so the routes and the queues are read here.
+  -- Read the routes and queues in a separate statement because the INSERT below locks the rows it
+  -- reads.
   WITH routed AS (
     SELECT
       requested.id,
@@ -25,14 +28,15 @@ BEGIN
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
       destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
     )) requested
-    STRAIGHT_JOIN destinations_of route -- One lookup for each event, whatever the statistics say.
+    STRAIGHT_JOIN destinations_of route -- Force one lookup per event, regardless of statistics.
       ON route.event_id = requested.id
     GROUP BY requested.id, target
   )
   SELECT COUNT(*), JSON_ARRAYAGG(JSON_OBJECT('position', position, 'id', id, 'target', target, 'skips', skips))
   INTO p_queued_rows, v_new_rows
   FROM routed
-  -- NOT EXISTS could become an antijoin that reads the whole queue.
+  -- Skip events that are already queued. Avoid NOT EXISTS, which could become an antijoin that
+  -- reads the whole queue.
   WHERE 0 = (
     SELECT COUNT(*)
     FROM queue queued
@@ -47,7 +51,7 @@ BEGIN
     IF(event.available_at > IF(event.ordering_key IS NULL, v_now, v_nearly_now), event.available_at, v_now),
     IF(event.available_at > IF(event.ordering_key IS NULL, v_now, v_nearly_now), event.available_at, v_now),
     event.event_type,
-    -- A scheduled event must not block its key.
+    -- Clear the key of a scheduled event so that it doesn't block later events.
     IF(event.available_at > v_nearly_now, NULL, event.ordering_key),
     new_row.skips,
     c_row_overhead_bytes
@@ -63,7 +67,7 @@ BEGIN
   )) new_row
   STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
     ON event.id = new_row.id
-  -- AUTO_INCREMENT draws each seq in this order.
+  -- AUTO_INCREMENT allocates seq in this order.
   ORDER BY new_row.position
   ON DUPLICATE KEY UPDATE seq = queue.seq;
 END
