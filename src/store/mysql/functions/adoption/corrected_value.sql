@@ -1,4 +1,5 @@
--- Returns the text or NULL that the JSON object p_values has for a column, and p_stored if it does not name the column.
+-- Returns a column's corrected value from the JSON object p_values, which can be text or NULL. If
+-- p_values doesn't include the column, returns p_stored.
 CREATE FUNCTION outbox.corrected_value(p_values JSON, p_column VARCHAR(64), p_stored LONGTEXT)
 RETURNS LONGTEXT
 NO SQL

@@ -1,6 +1,9 @@
--- Returns the columns, default expressions and triggers of an adopted table as JSON. information_schema hides them from the
--- monitor and from operators, who have no privilege on the service's tables. It shows what "account", the user who migrated,
--- may see.
+-- Returns an adopted table's columns, default expressions and triggers as JSON, or NULL if the
+-- table isn't adopted. The monitor and operators can't read these from information_schema because
+-- they have no privileges on the service's tables.
+--
+-- The result includes only what this function's definer can see. The "account" field identifies the
+-- definer, which is the user that ran the migration.
 CREATE FUNCTION outbox.describe_adopted_table(p_schema VARCHAR(64), p_table VARCHAR(64))
 RETURNS LONGTEXT
 READS SQL DATA
@@ -14,7 +17,8 @@ BEGIN
 
   RETURN JSON_OBJECT(
     'account', CONVERT(CURRENT_USER() USING utf8mb4),
-    -- Any privilege on a table shows its name, but not every privilege shows its columns.
+    -- Look up the name separately. Any privilege on a table reveals its name, but only some
+    -- privileges reveal its columns.
     'name', (
       SELECT CONVERT(t.table_name USING utf8mb4)
       FROM information_schema.tables t

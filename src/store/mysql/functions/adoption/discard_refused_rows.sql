@@ -1,5 +1,6 @@
--- Deletes the refused rows whose ids are in the JSON array p_ids, writes the audit log, and returns their number.
--- A repeated p_request returns the earlier result and changes nothing.
+-- Deletes the refused rows listed in p_ids, a JSON array of IDs. Records the action in the audit
+-- log and returns the number of deleted rows. Repeating a recorded p_request returns the earlier
+-- result and has no effect.
 CREATE FUNCTION outbox.discard_refused_rows(
   p_ids LONGTEXT,
   p_filter LONGTEXT,
@@ -16,14 +17,15 @@ BEGIN
   DECLARE v_event_id CHAR(36);
   DECLARE v_earlier_result INT;
 
-  -- Discards take turns, so a repeated request waits here for the first.
+  -- Serialize discards so that a repeated request waits for the first attempt.
   CALL lock_history();
   SET v_earlier_result = done_before(p_request);
   IF v_earlier_result IS NOT NULL THEN
     RETURN v_earlier_result;
   END IF;
 
-  -- One statement for all rows might scan the table, and its locks would hold up every writer of a refused row.
+  -- Delete the rows one at a time. A single statement might scan the table, and its locks would
+  -- block writers that need to insert into it.
   WHILE v_index < JSON_LENGTH(v_ids) DO
     SET v_id = JSON_EXTRACT(v_ids, CONCAT('$[', v_index, ']'));
     SET v_index = v_index + 1;
@@ -43,7 +45,7 @@ BEGIN
         SET v_audit_id = LAST_INSERT_ID();
       END IF;
 
-      -- Two rows can have the same event id.
+      -- Ignore duplicates because two rows can have the same event ID.
       INSERT IGNORE INTO audit_events (event_id, act_id)
       VALUES (v_event_id, v_audit_id);
       SET v_count = v_count + 1;

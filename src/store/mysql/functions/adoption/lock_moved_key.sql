@@ -1,4 +1,6 @@
--- Waits for the ordering key of a row that `outbox adopt` sends, and locks it if it is in use. Call it under READ COMMITTED.
+-- Locks the ordering key for a row that `outbox adopt` is sending, waiting for any writer that
+-- holds it. Returns false without locking anything if the key has no row in writer_locks. The
+-- caller must use READ COMMITTED.
 CREATE FUNCTION outbox.lock_moved_key(p_key LONGTEXT)
 RETURNS BOOLEAN
 MODIFIES SQL DATA

@@ -1,4 +1,5 @@
--- Sends the oldest rows that were held during a backfill, and returns how many it took. Requires the lock on adoption_moves.
+-- Sends up to p_max_rows of the oldest rows held during a backfill, and returns the number of rows
+-- processed. The caller must hold the lock on adoption_moves.
 CREATE FUNCTION outbox.release_held_rows(p_source VARCHAR(255), p_max_rows INT)
 RETURNS INT
 MODIFIES SQL DATA
@@ -8,7 +9,8 @@ BEGIN
   DECLARE v_is_sent BOOLEAN;
   DECLARE v_source_id, v_event_type, v_event_version, v_aggregate_type, v_aggregate_id, v_ordering_key, v_destination, v_headers,
     v_payload, v_idempotency_key, v_available_at, v_created_at, v_reason, v_source_row, v_outcome LONGTEXT;
-  -- One snapshot chooses the rows, so a row that commits meanwhile cannot be passed by a later one of its key.
+  -- Select all rows from one snapshot so that a concurrently committed row can't be overtaken by a
+  -- later row with the same key.
   DECLARE oldest CURSOR FOR
     SELECT position, is_sent, source_id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination,
       headers, payload, idempotency_key, available_at, created_at, reason, source_row
@@ -31,7 +33,7 @@ BEGIN
     WHERE source = p_source
       AND position = v_position;
 
-    -- The row is gone if it was erased meanwhile.
+    -- Skip the row if it was erased after the cursor opened, or if it was already sent.
     IF ROW_COUNT() = 1 AND NOT v_is_sent THEN
       SET v_outcome = send_row(
         'new', NULL, p_source, v_source_id, v_event_type, v_event_version, v_aggregate_type, v_aggregate_id, v_ordering_key,

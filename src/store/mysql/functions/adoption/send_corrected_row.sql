@@ -1,8 +1,16 @@
--- Corrects a refused row, writes its event, deletes the row and writes the audit log. It returns 'sent', 'duplicate' if an equal
--- event exists, 'gone' if the row does not, or the reason why it is still refused. In that case the row stays as it was.
+-- Corrects a refused row and writes it as an event. If that succeeds, deletes the row and records
+-- the action in the audit log. If p_request is NULL, it only validates the corrected row.
 --
--- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}. If p_request is NULL, it only checks the row.
--- One call takes one row, so it holds one ordering key and cannot deadlock with a service that writes several.
+-- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}.
+--
+-- Returns one of these values:
+--   sent         The event was written, or the row passed validation.
+--   duplicate    An identical event already exists.
+--   gone         The row doesn't exist.
+--   Other text   The reason that the row is still invalid. The row isn't changed.
+--
+-- Each call handles one row, so it locks only one ordering key and can't deadlock with a service
+-- that writes multiple keys.
 CREATE FUNCTION outbox.send_corrected_row(
   p_id BIGINT,
   p_correction LONGTEXT,
@@ -20,7 +28,8 @@ BEGIN
   DECLARE v_source_id, v_event_type, v_event_version, v_aggregate_type, v_aggregate_id, v_ordering_key, v_destination, v_headers,
     v_payload, v_idempotency_key, v_available_at, v_created_at, v_outcome LONGTEXT;
 
-  -- This UPDATE only locks the row, before the snapshot begins. lock_history.sql says why it is no SELECT ... FOR UPDATE.
+  -- Lock the row before the snapshot starts. For why this uses a no-op UPDATE, see
+  -- lock_history.sql.
   IF p_request IS NOT NULL THEN
     UPDATE refused_rows
     SET refused_at = refused_at
@@ -70,7 +79,8 @@ BEGIN
 
   IF v_wrap IS NOT NULL THEN
     BEGIN
-      -- JSON_VALID() fails on a text that is nested too deeply.
+      -- Quote the payload if it isn't valid JSON. Use a handler because JSON_VALID() raises an
+      -- error if the text is nested too deeply.
       DECLARE invalid_json CONDITION FOR SQLSTATE '22032';
       DECLARE EXIT HANDLER FOR invalid_json SET v_payload = JSON_QUOTE(v_payload);
 
