@@ -1,11 +1,13 @@
--- Deletes up to p_max_rows events that are past retention, with their receipts. Returns {"deleted", "next_at"}.
+-- Deletes up to p_max_rows events that are past retention, along with their receipts. Returns
+-- {"deleted", "next_at"}.
 --
--- It reads a limited number of receipts from the time p_from on, so that no call reads past all the events that a replay or
--- another destination keeps. Begin with a NULL p_from, and pass next_at to the next call until that is null.
+-- Each call reads a limited number of receipts, starting at the time p_from. This bounds the work
+-- even if a replay or another destination is retaining many old events. Specify NULL for the first
+-- call, and pass each next_at to the following call until next_at is null.
 --
--- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. Only rows that exist are deleted, by their whole
--- primary key: a scan, a range or an absent key would lock gaps in which services insert. With Debezium, services insert
--- receipts too.
+-- STRAIGHT_JOIN and FORCE INDEX force one lookup per event. Only existing rows are deleted, using
+-- their full primary key. A scan, a range or a missing key would lock gaps that writers insert
+-- into. With Debezium, writers also insert receipts.
 CREATE FUNCTION outbox.cleanup(p_retention_seconds BIGINT, p_max_rows INT, p_from DATETIME(6))
 RETURNS JSON
 MODIFIES SQL DATA
@@ -16,7 +18,8 @@ BEGIN
   CALL lock_history();
   CALL find_expired_events(p_retention_seconds, p_max_rows, p_from, v_candidates, v_last);
 
-  -- A writer that repeats an idempotency key locks its event. Such events are left to prune_locks(), which can skip them.
+  -- Skip events that still have a lock row for their idempotency key. A writer that repeats the key
+  -- locks the event, so prune_locks() deletes these events using SKIP LOCKED.
   SELECT JSON_ARRAYAGG(expired.id)
   INTO v_expired
   FROM JSON_TABLE(v_candidates, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
@@ -31,7 +34,7 @@ BEGIN
     WHERE event.id = expired.id
   ) IS NULL;
 
-  -- prune_locks() has already deleted some of the events.
+  -- Find the events that still exist because prune_locks() might have deleted some of them.
   SELECT JSON_ARRAYAGG(event.id)
   INTO v_events
   FROM JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
@@ -62,7 +65,8 @@ BEGIN
 
   RETURN JSON_OBJECT(
     'deleted', COALESCE(JSON_LENGTH(v_expired), 0),
-    -- The batch may have ended within an instant. If all of its events were locked, they are left to the next cleanup.
+    -- Resume at the same timestamp because more receipts might share it. If every event in the
+    -- batch was skipped, move past it and leave those events to the next cleanup run.
     'next_at', CAST(v_last + INTERVAL IF(v_expired IS NULL, 1, 0) MICROSECOND AS CHAR)
   );
 END

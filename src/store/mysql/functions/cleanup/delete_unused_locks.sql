@@ -1,11 +1,15 @@
--- Deletes those rows from take_writer_locks() whose key no event has, with their guard rows. The row of an idempotency key must
--- stay with its event (prune_locks.sql), and that of an ordering key while events of the key are queued (check_key_idle.sql).
+-- Deletes the writer_locks rows in p_taken, along with their guard rows, if no event uses their
+-- key. p_taken comes from take_writer_locks().
+--
+-- The row for an idempotency key must exist as long as its event does (see prune_locks.sql). The
+-- row for an ordering key must exist while events with that key are queued (see
+-- check_key_idle.sql).
 CREATE PROCEDURE outbox.delete_unused_locks(p_taken JSON)
 MODIFIES SQL DATA
 BEGIN
   DECLARE v_unused JSON;
 
-  -- The DELETE below would lock the events that it reads.
+  -- Search in a separate statement because the DELETE would lock the events it reads.
   SELECT JSON_ARRAYAGG(JSON_ARRAY(item.kind, item.lock_key))
   INTO v_unused
   FROM JSON_TABLE(p_taken, '$[*]' COLUMNS (

@@ -1,6 +1,8 @@
--- Discards those of p_events that failed more than p_retention_seconds ago, as an operator would, and returns their number.
+-- Discards the events in p_events that failed more than p_retention_seconds ago, using the same
+-- action as an operator. Returns the number of discarded events.
 --
--- p_events comes from find_failed(), in an earlier statement, because act() must take its destination locks before any read.
+-- p_events comes from find_failed(). That call must be a separate statement because act() has to
+-- lock the destinations before anything is read.
 CREATE FUNCTION outbox.discard_failed(p_retention_seconds BIGINT, p_events LONGTEXT)
 RETURNS INT
 MODIFIES SQL DATA

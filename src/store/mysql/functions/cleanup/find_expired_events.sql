@@ -1,12 +1,16 @@
--- Finds up to p_max_rows events that left all of their queues before the retention period. p_ids becomes a JSON array of their
--- ids, or NULL if there is none.
+-- Finds up to p_max_rows events that left their last queue more than p_retention_seconds ago. It
+-- reads a few pages of receipts, starting at the time p_from, or at the oldest receipt if p_from is
+-- NULL.
 --
--- It reads a few pages of receipts from the time p_from on, or from the oldest if that is NULL. p_last becomes the time of the
--- last receipt that it has dealt with, or NULL if it found no event and no receipt is left.
+-- Results:
+--   p_ids    A JSON array of event IDs, or NULL if none were found.
+--   p_last   The time of the last processed receipt, or NULL if no events were found and no
+--            receipts remain.
 --
--- FORCE INDEX makes each subquery one lookup, whatever the statistics say. NOT EXISTS could become an antijoin that reads the
--- whole table. The condition on attempts is always true. If the index covered a query and the table seemed empty, MySQL would
--- scan it instead of the range.
+-- FORCE INDEX makes each subquery a single lookup, regardless of statistics. NOT EXISTS is avoided
+-- because it could become an antijoin that reads the whole table. The condition on attempts is
+-- always true, but it prevents the index from covering the query. If the table seems empty, MySQL
+-- would scan a whole covering index instead of the range.
 CREATE PROCEDURE outbox.find_expired_events(
   p_retention_seconds BIGINT,
   p_max_rows INT,
@@ -35,7 +39,7 @@ BEGIN
       ORDER BY receipt.at
       LIMIT c_page_rows, 1
     ) page_end;
-    -- The receipts of one instant are read together, because a position cannot tell them apart.
+    -- Read all receipts with the same timestamp together because the cursor can't distinguish them.
     SET v_until = COALESCE(v_page_end + INTERVAL 1 MICROSECOND, v_cutoff);
 
     WITH old_receipts AS (

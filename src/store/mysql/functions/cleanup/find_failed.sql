@@ -1,5 +1,5 @@
--- Finds up to p_max_rows queued events that failed more than p_retention_seconds ago. Returns a JSON array of
--- {"seq", "destination"} for discard_failed(), or NULL if there is none.
+-- Finds up to p_max_rows queued events that failed more than p_retention_seconds ago. Returns a
+-- JSON array of {"seq", "destination"} for discard_failed(), or NULL if there are none.
 CREATE FUNCTION outbox.find_failed(p_retention_seconds BIGINT, p_max_rows INT)
 RETURNS LONGTEXT
 READS SQL DATA
@@ -9,7 +9,8 @@ BEGIN
 
   WITH expired AS (
     SELECT queued.seq, queued.destination
-    FROM queue queued FORCE INDEX (queue_failed) -- Stale statistics could suggest a scan of the whole backlog.
+    -- With stale statistics, MySQL might scan the whole backlog.
+    FROM queue queued FORCE INDEX (queue_failed)
     WHERE queued.failed_at < v_cutoff
     ORDER BY queued.failed_at
     LIMIT p_max_rows

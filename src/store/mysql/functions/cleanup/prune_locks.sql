@@ -1,11 +1,14 @@
--- Deletes the rows of writer_locks whose last event the next call of cleanup() will delete. At the end of a cleanup, it
--- looks for rows without any event instead. Deleting a row that nobody holds is always safe: the next writer inserts it again.
+-- Deletes a key's writer_locks row if the next cleanup() call will delete the key's last event. At
+-- the end of a cleanup run, it searches for rows without any events instead. Deleting an unlocked
+-- row is safe because the next writer inserts it again.
 --
--- An event with an idempotency key is deleted here, together with its row. Without the row, the trigger prepare_event would miss
--- a repeat of the key, and the unique index would reject it with a gap lock. cleanup() then deletes the event's receipts.
+-- An event with an idempotency key is deleted here, together with its lock row, and cleanup()
+-- deletes its receipts later. If the event outlived the row, the prepare_event trigger wouldn't
+-- detect a repeated key, and the unique index would take a gap lock when rejecting it.
 --
--- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
--- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each key, whatever the statistics say.
+-- This procedure never waits for a writer or locks a gap. It can't be a function because it
+-- requires SKIP LOCKED and READ COMMITTED. STRAIGHT_JOIN and FORCE INDEX force one lookup per key,
+-- regardless of statistics.
 CREATE PROCEDURE outbox.prune_locks(p_retention_seconds BIGINT, p_max_rows INT, p_from DATETIME(6))
 MODIFIES SQL DATA
 BEGIN
@@ -14,7 +17,7 @@ BEGIN
   DECLARE v_random_bucket INT DEFAULT FLOOR(RAND() * 1024);
   DECLARE v_expired, v_unused, v_locked JSON;
   DECLARE v_last DATETIME(6);
-  -- Within a transaction of the caller it does nothing, rather than commit that transaction.
+  -- If the caller has an open transaction, do nothing rather than implicitly commit it.
   DECLARE transaction_in_progress CONDITION FOR 1568;
   DECLARE EXIT HANDLER FOR transaction_in_progress BEGIN END;
   DECLARE EXIT HANDLER FOR SQLEXCEPTION
@@ -35,7 +38,7 @@ BEGIN
       FROM JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
       STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
         ON event.id = item.id
-      LIMIT p_max_rows -- This makes MySQL materialise the rows once for both uses.
+      LIMIT p_max_rows -- Makes MySQL materialize the rows once for both references.
     ),
     expired_keys AS (
       SELECT ordering_key, MAX(created_at) AS last_created_at
@@ -62,7 +65,8 @@ BEGIN
     INTO v_unused
     FROM unused;
   ELSEIF v_last IS NULL THEN
-    -- Such rows remain if a writer held them, or if events were deleted by hand or by the cleanup of release 0.1.0.
+    -- Check a random sample for rows without events. These are left behind if a writer held the
+    -- row, or if its events were deleted manually or by the cleanup in release 0.1.0.
     WITH sample AS (
       (
         SELECT kind, lock_key
@@ -102,11 +106,12 @@ BEGIN
     AND writer_locks.kind = item.kind
     AND writer_locks.lock_key = item.lock_key
     AND writer_locks.is_lock = TRUE
-  -- check_key_idle() needs a recent queued_at, which a writer may have set since the search above.
+  -- Keep rows with a recent queued_at because check_key_idle() depends on it. A writer might have
+  -- set it after the search above.
   WHERE (writer_locks.queued_at > UTC_TIMESTAMP() - INTERVAL 1 HOUR) IS NOT TRUE
   FOR UPDATE OF writer_locks SKIP LOCKED;
 
-  -- This deletes the guard rows too.
+  -- Omit the is_lock condition so that the guard rows are also deleted.
   DELETE writer_locks
   FROM JSON_TABLE(v_locked, '$[*]' COLUMNS (
     kind VARCHAR(11) COLLATE utf8mb4_0900_bin PATH '$[0]',

@@ -1,5 +1,9 @@
--- Locks rows of writer_locks without waiting. p_keys is a JSON array of [kind, key]. p_taken becomes an array of those that are
--- now locked, and p_busy of those that a writer holds. Each is NULL if there is none. Call it under READ COMMITTED.
+-- Locks rows in writer_locks without waiting. p_keys is a JSON array of [kind, key]. The caller
+-- must use READ COMMITTED.
+--
+-- Results, in the same format as p_keys, or NULL if empty:
+--   p_taken   The keys that this call locked.
+--   p_busy    The keys that another transaction holds.
 CREATE PROCEDURE outbox.take_writer_locks(p_keys JSON, OUT p_taken JSON, OUT p_busy JSON)
 MODIFIES SQL DATA
 BEGIN
