@@ -1,7 +1,10 @@
--- Hands the relay's records to Debezium in the given order, all or none.
--- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType", "traceparent"}, without null members.
--- A shaped record has no "value", but "shape", "base64" unless it is a tombstone, and "headers" with the values of the mapped
--- headers under "1" to "8".
+-- Hands the relay's records over to Debezium atomically and in order.
+--
+-- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType",
+-- "traceparent"}. Null fields must be omitted. A shaped record has these fields instead of "value":
+--   shape     The record's shape, which is appended to its route.
+--   base64    The encoded value. Omitted for a tombstone.
+--   headers   The values of the mapped headers, under the keys "1" to "8".
 CREATE FUNCTION outbox.hand_over_records(p_topic VARCHAR(255), p_records LONGTEXT)
 RETURNS BOOLEAN
 MODIFIES SQL DATA

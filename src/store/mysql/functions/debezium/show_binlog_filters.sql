@@ -1,5 +1,6 @@
--- Returns the row of SHOW BINARY LOG STATUS, whose columns Binlog_Do_DB and Binlog_Ignore_DB are the only place where MySQL shows
--- its filters. The result is empty if this procedure's definer lacks the privilege REPLICATION CLIENT.
+-- Returns the result of SHOW BINARY LOG STATUS. Its Binlog_Do_DB and Binlog_Ignore_DB columns are
+-- the only place where MySQL exposes the binary log filters. The result is empty if this
+-- procedure's definer doesn't have the REPLICATION CLIENT privilege.
 CREATE PROCEDURE outbox.show_binlog_filters()
 READS SQL DATA
 BEGIN
@@ -8,7 +9,7 @@ BEGIN
   DECLARE EXIT HANDLER FOR access_denied BEGIN END;
 
   BEGIN
-    -- MySQL 8.2 renamed the statement.
+    -- Fall back to the statement's name before MySQL 8.2.
     DECLARE EXIT HANDLER FOR syntax_error PREPARE outbox_log_status FROM 'SHOW MASTER STATUS';
     PREPARE outbox_log_status FROM 'SHOW BINARY LOG STATUS';
   END;

@@ -1,5 +1,5 @@
--- Writes one shaped Kafka record to the binary log. hand_over_records.sql describes p_record, and the trigger check_feed_topic
--- checks its shape.
+-- Writes one shaped Kafka record to the binary log. For the fields in p_record, see
+-- hand_over_records.sql. The check_feed_topic trigger validates the shape.
 CREATE PROCEDURE outbox.write_shaped_feed(p_topic VARCHAR(255), p_record JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -30,6 +30,6 @@ BEGIN
   );
 
   DELETE feed
-  FROM debezium_feed feed FORCE INDEX (PRIMARY) -- A scan would lock the rows of other writers.
+  FROM debezium_feed feed FORCE INDEX (PRIMARY) -- A scan would lock other writers' rows.
   WHERE feed.id = v_id;
 END
