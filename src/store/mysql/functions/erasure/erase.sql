@@ -1,11 +1,13 @@
--- Does the next step of an erasure. Call it with the same arguments, outside a transaction, until erase_progress() says "done".
--- erase_step.sql describes it.
+-- Performs the next step of an erasure. Call it repeatedly with the same arguments, outside a
+-- transaction, until erase_progress() reports "done". For details, see erase_step.sql.
 --
--- Services call this name, so its statements must not change. The view erase_call names the installed release's erase_step().
+-- Services call this procedure by name, so its statements must never change. It uses the erase_call
+-- view to find the installed release's erase_step().
 CREATE PROCEDURE outbox.erase(p_selector LONGTEXT, p_actor LONGTEXT, p_reason LONGTEXT, p_request LONGTEXT)
 MODIFIES SQL DATA
 BEGIN
-  -- A prepared statement takes only session variables, which must not keep the value.
+  -- A prepared statement accepts only session variables. Clear them even after an error so that the
+  -- session doesn't retain the value being erased.
   DECLARE EXIT HANDLER FOR SQLEXCEPTION
   BEGIN
     SET @outbox_selector = NULL, @outbox_reason = NULL;

@@ -1,8 +1,10 @@
--- Deletes the events of the JSON array p_ids from every table, and lets their keys continue. The caller is erase_step().
+-- Deletes the events in p_ids, a JSON array, from every table and unblocks their ordering keys.
+-- Removing an event doesn't change the order of the others. The caller is erase_step().
 --
--- An event that is in flight, that a writer has locked, or that blocks a later event of the erasure, is left whole and counted as
--- held. Removing an event cannot change the order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each
--- event, because a scan would wait for writers.
+-- An event is left intact and counted in p_held if it's leased, locked by a writer or blocking a
+-- later event that must also be erased.
+--
+-- STRAIGHT_JOIN and FORCE INDEX force one lookup per event because a scan would wait for writers.
 CREATE PROCEDURE outbox.erase_events(
   p_ids JSON,
   p_selector JSON,
@@ -13,7 +15,7 @@ CREATE PROCEDURE outbox.erase_events(
 )
 MODIFIES SQL DATA
 BEGIN
-  -- key_floor.sql has the same number.
+  -- Must match c_slots in key_floor.sql.
   DECLARE c_floor_slots INT DEFAULT 16384;
 
   DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
@@ -77,7 +79,8 @@ BEGIN
   CALL delete_unused_locks(v_locks);
   CALL wake(v_queued);
 
-  -- A key's low-water mark holds a hash of the key. Deleting it only makes the search for the key's head longer.
+  -- Delete the key floors because each contains a hash of its key. This only slows down the next
+  -- search for the key's head.
   DELETE known
   FROM destinations destination
   STRAIGHT_JOIN JSON_TABLE(v_floors, '$[*]' COLUMNS (slot INT PATH '$')) item
@@ -85,7 +88,8 @@ BEGIN
     ON known.destination = destination.name
     AND known.slot = item.slot;
 
-  -- The last error of a destination that has rejected one of the events may quote it. keep_pause protects an operator's reason.
+  -- If a destination rejected one of these events, its last error might quote the event. The
+  -- keep_pause trigger preserves the reason for an operator's pause.
   UPDATE destinations
   SET error = '[erased]'
   WHERE error IS NOT NULL

@@ -1,5 +1,7 @@
--- Returns the state of an erasure as the JSON text {"done", "erased", "undelivered", "waiting"}, or NULL if it has not begun.
--- Services call this name, so its statements must not change.
+-- Returns an erasure's progress as JSON text with the fields "done", "erased", "undelivered" and
+-- "waiting", or NULL if the erasure hasn't started.
+--
+-- Services call this function by name, so its statements must never change.
 CREATE FUNCTION outbox.erase_progress(p_request LONGTEXT)
 RETURNS LONGTEXT
 READS SQL DATA

@@ -1,5 +1,5 @@
--- Deletes the batch that find_erasable_rows() finds, and sets p_rows to its size. A row that becomes an event meanwhile is found
--- by the search that follows.
+-- Deletes the next batch from find_erasable_rows() and sets p_rows to the number of deleted rows.
+-- If a row concurrently becomes an event, the following search for events finds it.
 CREATE PROCEDURE outbox.erase_rows(p_selector JSON, INOUT p_after TEXT, OUT p_rows INT)
 MODIFIES SQL DATA
 BEGIN
@@ -7,14 +7,16 @@ BEGIN
 
   CALL find_erasable_rows(p_selector, p_after, v_refused, v_held);
 
-  -- This waits for a row that is moving to refused_rows, where a later call finds it.
+  -- If a row is being moved to refused_rows, this DELETE waits for the move, and a later call finds
+  -- the row there.
   DELETE held
   FROM JSON_TABLE(v_held, '$[*]' COLUMNS (position BIGINT PATH '$')) item
   STRAIGHT_JOIN held_rows held FORCE INDEX (held_rows_position)
     ON held.position = item.position;
   SET p_rows = ROW_COUNT();
 
-  -- A row may have been refused because another event has its id.
+  -- Remove the rows' event IDs from the audit log, unless an event has the same ID. An ID conflict
+  -- is one reason for a row to be in refused_rows.
   SELECT JSON_ARRAYAGG(refused.event_id)
   INTO v_ids
   FROM JSON_TABLE(v_refused, '$[*]' COLUMNS (id BIGINT PATH '$')) item

@@ -1,14 +1,18 @@
--- Does the next step of an erasure, in a transaction of its own. The caller is erase().
+-- Performs the next step of an erasure in a separate transaction. The caller is erase().
 --
--- p_selector is described in read_selector.sql. p_request is a new UUID for each erasure. The entry of the audit log with that
--- request holds the counts and the position, so a lost response costs nothing. It never holds the selector's value.
+-- For p_selector, see read_selector.sql. p_request must be a new UUID for each erasure. The
+-- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
+-- lost response. The entry never contains the selector's value.
 --
--- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
--- is done when these have all run, which "swept" records, and a whole search after them has found no event.
+-- The "events" step erases the matching events. The "errors", "audit", "locks" and "others" steps
+-- remove the value from all other data, and the "swept" flag tracks this sweep. The erasure is done
+-- when a complete search after the sweep finds no events.
 --
--- If a value with white space around it has matched nothing, the step "trimmed" refuses it if it would match without that.
+-- If a value with leading or trailing whitespace didn't match anything, the "trimmed" step searches
+-- again without the whitespace and raises an error if that matches.
 --
--- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
+-- This procedure never waits for a writer or locks a gap. It can't be a function because it
+-- requires SKIP LOCKED and READ COMMITTED.
 CREATE PROCEDURE outbox.erase_step(p_selector LONGTEXT, p_actor LONGTEXT, p_reason LONGTEXT, p_request LONGTEXT)
 MODIFIES SQL DATA
 BEGIN
@@ -25,7 +29,8 @@ BEGIN
   DECLARE EXIT HANDLER FOR transaction_in_progress
     SIGNAL SQLSTATE '25001' SET MESSAGE_TEXT = 'erase needs a transaction of its own, so commit before each call';
 
-  -- This comes first, because it fails within a transaction of the caller, which START TRANSACTION would commit.
+  -- Run SET TRANSACTION first because it fails if the caller has an open transaction. START
+  -- TRANSACTION would implicitly commit that transaction.
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
 
@@ -54,7 +59,8 @@ BEGIN
       SET MESSAGE_TEXT = 'erase needs an actor of 1 to 255 characters, a reason of 1 to 500, and a UUID as its request';
     END IF;
 
-    -- Erasures take turns, and a replay or a repair could queue an event that is being erased.
+    -- Serialize erasures. Also block replays and repairs, which could queue an event that's being
+    -- erased.
     CALL lock_history();
 
     SELECT MAX(entry.action), JSON_EXTRACT(JSON_ARRAYAGG(entry.filter), '$[0]')
@@ -71,7 +77,8 @@ BEGIN
       SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'this request belongs to another action or selector, so use a new UUID';
     END IF;
 
-    -- A finished erasure has no "next", and begins again. It cannot tell whether the selector is still the same.
+    -- A finished erasure has no "next" field, so repeating its request starts over. The fingerprint
+    -- is gone, so a changed selector can't be detected.
     SET v_step = COALESCE(JSON_VALUE(v_state, '$.next.step'), 'events');
     SET v_after = JSON_VALUE(v_state, '$.next.after');
     SET v_is_swept = COALESCE(JSON_VALUE(v_state, '$.next.swept' RETURNING SIGNED), FALSE);
@@ -79,7 +86,7 @@ BEGIN
     SET v_positions = JSON_EXTRACT(v_state, '$.next.positions');
 
     CASE
-    -- find_last_blockers() ran out of time in the previous call, and continues with the same batch.
+    -- find_last_blockers() ran out of time in the previous call, so continue with the same batch.
     WHEN v_positions IS NOT NULL THEN
       SET v_ids = JSON_EXTRACT(v_state, '$.next.batch');
     WHEN v_step = 'events' THEN
@@ -126,7 +133,7 @@ BEGIN
       SET v_is_swept = v_is_swept OR v_step = 'errors';
     END IF;
 
-    -- JSON_MERGE_PATCH leaves out the fields that are null.
+    -- JSON_MERGE_PATCH omits the null fields.
     UPDATE audit
     SET filter = JSON_MERGE_PATCH('{}', JSON_OBJECT(
       'by', JSON_EXTRACT(v_selector, '$.by'),
@@ -148,7 +155,8 @@ BEGIN
     COMMIT;
   END;
 
-  -- The erasure waits for events in flight. Sleeping here lets the caller loop without a pause.
+  -- The erasure is waiting for leased or locked events. Sleep here so that the caller can loop
+  -- without adding a delay.
   IF v_waiting > 0 AND v_step = 'events' AND v_after IS NULL THEN
     DO SLEEP(c_wait_seconds);
   END IF;

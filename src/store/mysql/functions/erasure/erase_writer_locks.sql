@@ -1,6 +1,8 @@
--- Deletes the rows in one page of writer_locks that have the value of a selector from read_selector(), and no event. p_held
--- becomes the number of those that a writer holds. p_after is NULL at first, and is moved for the next call. It is NULL again at
--- the end.
+-- Scans one page of writer_locks and deletes the rows that contain the selector's value and aren't
+-- used by any event. Sets p_held to the number of matching rows that writers are holding.
+--
+-- p_selector comes from read_selector(). p_after is the cursor. Specify NULL for the first call,
+-- and repeat until it's NULL again.
 CREATE PROCEDURE outbox.erase_writer_locks(p_selector JSON, INOUT p_after TEXT, OUT p_held INT)
 MODIFIES SQL DATA
 BEGIN

@@ -1,22 +1,25 @@
--- Sets p_ids to a JSON array with the next batch of events that match a selector from read_selector(), or to NULL if it has none.
--- p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
+-- Sets p_ids to a JSON array with the next batch of events that match a selector from
+-- read_selector(), or to NULL if the batch is empty. p_after is the cursor. Specify NULL for the
+-- first call, and repeat until it's NULL again.
 --
--- The newest events come first, because a key's blocker must be erased last. Oldest first, it would need another search.
--- FORCE INDEX gives that order without a sort, whatever the statistics say.
+-- The search returns the newest events first because a key's blocker must be erased last (see
+-- spare_blockers.sql). Starting with the oldest would require another search. FORCE INDEX provides
+-- this order without a sort, regardless of statistics.
 CREATE PROCEDURE outbox.find_erasable(p_selector JSON, INOUT p_after TEXT, OUT p_ids JSON)
 READS SQL DATA
 BEGIN
-  -- Relays wait while a batch is erased.
+  -- Keep batches small because relays wait while a batch is erased.
   DECLARE c_batch_events INT DEFAULT 250;
-  -- A search for a text reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
+  -- A text search stops reading pages at this time, which is well within the Data API's timeout
+  -- even with large payloads.
   DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
-  -- The column takes any text, and the last code point sorts after all of it.
+  -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
   DECLARE c_backslash CHAR(1) DEFAULT CHAR(92 USING utf8mb4);
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
-  -- Each spelling gets a search of its own, which can follow the order of an index.
+  -- Search for each spelling separately so that each search can follow the index order.
   DECLARE v_spellings JSON DEFAULT IF(v_by IN ('aggregateId', 'orderingKey'), spellings(v_value), NULL);
   DECLARE v_spelling INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.spelling')), 1);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
@@ -28,7 +31,8 @@ BEGIN
   DECLARE v_found JSON;
 
   IF v_by = 'ids' THEN
-    -- An event that was deleted by hand may have left rows in the other tables.
+    -- Also check the queue and receipts because a manually deleted event might have left rows
+    -- there.
     SELECT JSON_ARRAYAGG(given.id)
     INTO p_ids
     FROM (
@@ -51,7 +55,7 @@ BEGIN
         LIMIT c_batch_events
       ) page;
 
-      -- Calling a stored function is slow, and only a text with a backslash needs it.
+      -- Stored functions are slow, so call mentions() only if the text contains a backslash.
       SELECT JSON_ARRAYAGG(page.id)
       INTO v_found
       FROM (
@@ -76,7 +80,8 @@ BEGIN
   ELSE
     SET v_value = JSON_UNQUOTE(JSON_EXTRACT(v_spellings, CONCAT('$[', v_spelling - 1, ']')));
 
-    -- The text of a time has a fixed length, so the lowest of these texts is that of the last event.
+    -- Timestamps have a fixed length as text, so the lowest concatenated value identifies the last
+    -- event on the page.
     SELECT COUNT(*), JSON_ARRAYAGG(page.id), MIN(CONCAT(page.created_at, page.id))
     INTO v_page_size, p_ids, v_last
     FROM (

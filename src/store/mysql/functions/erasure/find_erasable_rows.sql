@@ -1,14 +1,20 @@
--- Finds the next batch of rows of adopted tables that match a selector from read_selector(), and that are not events yet.
--- p_refused becomes a JSON array of the ids of refused rows, or p_held one of the positions of held rows. Each is NULL if there
--- is none. p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
+-- Finds the next batch of rows from adopted tables that match a selector from read_selector() and
+-- haven't become events yet. p_after is the cursor. Specify NULL for the first call, and repeat
+-- until it's NULL again.
 --
--- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
--- If a row's mapping failed, its aggregate id or key may be missing. The search then looks in source_row, its original columns.
+-- Results, each a JSON array or NULL if empty:
+--   p_held      The positions of the matches in held_rows.
+--   p_refused   The IDs of the matches in refused_rows.
+--
+-- A held row can move to refused_rows, so held_rows is searched first, and each call reads only one
+-- of the tables. If a row's mapping failed, its aggregate ID or ordering key might be missing. In
+-- that case, the search checks source_row, which contains the original columns.
 CREATE PROCEDURE outbox.find_erasable_rows(p_selector JSON, INOUT p_after TEXT, OUT p_refused JSON, OUT p_held JSON)
 READS SQL DATA
 BEGIN
   DECLARE c_page_rows INT DEFAULT 250;
-  -- It reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
+  -- Stop reading pages at this time, which is well within the Data API's timeout even with large
+  -- payloads.
   DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
   DECLARE c_newline CHAR(1) DEFAULT CHAR(10 USING utf8mb4);
 
@@ -22,7 +28,8 @@ BEGIN
   DECLARE v_found, v_numbers JSON;
 
   REPEAT
-    -- MySQL's aggregates have no FILTER, so the matches are picked from the array by their key.
+    -- MySQL's aggregates don't support FILTER, so label each row and extract the matches from the
+    -- array.
     SELECT
       COUNT(*),
       MAX(page.number),

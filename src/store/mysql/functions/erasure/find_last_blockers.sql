@@ -1,25 +1,27 @@
--- Erasing a blocker unblocks its ordering key, so it must go after the key's other matches, or a relay would send them.
--- spare_blockers.sql says which events are blockers.
+-- Finds the blockers in the p_ids batch that have no matching event from another batch queued
+-- behind them. Erasing a blocker unblocks its ordering key, so it must be erased after the key's
+-- other matches, or a relay would send them. For the definition of a blocker, see
+-- spare_blockers.sql. Events are matched the same way as in find_erasable.sql.
 --
--- This finds the blockers in the batch p_ids that have no match of another batch queued behind them. p_found gets a text for
--- each, made of its seq, its destination and recent_reroutes(). The test for a match is the same as in find_erasable.sql.
+-- p_found receives one string per blocker found, made up of its seq, its destination and the result
+-- of recent_reroutes().
 --
--- A key can have any number of events, so the search can take many calls with the same p_ids. p_positions is its cursor: for each
--- blocker, the highest seq that is known to have no match before it. It is NULL at first, and NULL again when p_found is
--- complete.
+-- A key can have any number of events, so the search might take multiple calls with the same p_ids.
+-- p_positions is the cursor. For each blocker, it stores the seq up to which no match was found.
+-- Specify NULL for the first call. When it's NULL again, p_found is complete.
 --
--- A rerouted event keeps its seq, so it can arrive behind the cursor. The search therefore includes the key's unrouted events,
--- and begins again after an operator has rerouted any.
+-- A rerouted event keeps its seq, so it can arrive in a range that was already searched. The search
+-- therefore includes the key's unrouted events, and it restarts if an operator reroutes any events.
 --
--- erase_step() calls this before it takes the destination locks, so relays do not wait for it.
---
--- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say.
+-- erase_step() calls this procedure before locking the destinations so that relays don't wait for
+-- it. STRAIGHT_JOIN and FORCE INDEX force one lookup per event, regardless of statistics.
 CREATE PROCEDURE outbox.find_last_blockers(p_ids JSON, p_selector JSON, INOUT p_positions JSON, OUT p_found JSON)
 READS SQL DATA
 BEGIN
   DECLARE c_page_events INT DEFAULT 250;
   DECLARE c_unrouted VARCHAR(255) DEFAULT '';
-  -- Pages are read until this time, which is far from the Data API's limit whatever the size of the payloads.
+  -- Stop reading pages at this time, which is well within the Data API's timeout even with large
+  -- payloads.
   DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
@@ -61,7 +63,7 @@ BEGIN
     END IF;
 
     SET v_name = CONCAT(v_seq, ' ', v_destination);
-    -- What was read behind an earlier blocker of the same key is not read again.
+    -- Skip the range that was already searched for an earlier blocker with the same key.
     SET v_position = GREATEST(
       v_seq,
       COALESCE(CAST(JSON_EXTRACT(p_positions, CONCAT('$.', JSON_QUOTE(v_name))) AS SIGNED), v_seq),
@@ -95,7 +97,8 @@ BEGIN
         LIMIT c_page_events
       ) page;
 
-      -- An erasure by ids has no other batch.
+      -- The blocker qualifies if no events remain behind it. An erasure by ID has only one batch,
+      -- so its blockers always qualify.
       IF v_page_end IS NULL OR v_by = 'ids' THEN
         SET p_found = JSON_ARRAY_APPEND(p_found, '$', CONCAT_WS(' ', v_name, v_reroutes));
         ITERATE each_blocker;
@@ -129,7 +132,8 @@ BEGIN
         LIMIT 1
       ) first_match;
 
-      -- The time is checked only after progress, so that the search ends however slow each call is.
+      -- The next event is a match, so move on to the next blocker. The time limit is checked only
+      -- after the cursor advances, so the search finishes even if every call is slow.
       IF v_match = v_position + 1 THEN
         ITERATE each_blocker;
       END IF;

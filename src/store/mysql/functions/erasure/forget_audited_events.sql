@@ -1,5 +1,6 @@
--- Removes the erased events of the JSON array p_ids from the audit entries that changed them. Such an entry also loses the
--- aggregate or the ordering key by which it chose them, whatever the erasure's own selector was. It keeps its count.
+-- Removes the erased events in p_ids, a JSON array, from the audit entries for actions that
+-- affected them. If an entry selected its events by aggregate ID or ordering key, that value is
+-- also redacted, regardless of the erasure's selector. The entry's event count doesn't change.
 CREATE PROCEDURE outbox.forget_audited_events(p_ids JSON)
 MODIFIES SQL DATA
 BEGIN

@@ -1,7 +1,10 @@
--- Locks the events of the JSON array p_ids for erase_events(), without waiting for a writer. p_free becomes an array of those
--- that can be erased now, or NULL, and p_locks one of the rows of writer_locks that may go with them.
+-- Locks the events in p_ids, a JSON array, for erase_events() without waiting for writers.
 --
--- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each event, whatever the statistics say.
+-- Results, each a JSON array or NULL if empty:
+--   p_free    The events that can be erased now.
+--   p_locks   The writer_locks rows that might be unused after the events are erased.
+--
+-- STRAIGHT_JOIN and FORCE INDEX force one lookup per event, regardless of statistics.
 CREATE PROCEDURE outbox.lock_erasable(p_ids JSON, p_selector JSON, OUT p_free JSON, OUT p_locks JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -19,14 +22,15 @@ BEGIN
       ON queued.event_id = item.id
   ) named;
 
-  -- The events may move between the queues during the wait, so all are locked. act.sql explains this statement.
+  -- Lock all destinations because the events can move between queues while this statement waits.
+  -- For why this is an upsert, see act.sql.
   INSERT INTO destinations (name, configured)
   SELECT given.name, FALSE
   FROM JSON_TABLE(v_names, '$[*]' COLUMNS (name VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$')) given
   ORDER BY given.name
   ON DUPLICATE KEY UPDATE failures = destinations.failures;
 
-  -- A writer that repeats an id locks its event.
+  -- Skip locked events. A writer that repeats an ID locks the existing event.
   SELECT JSON_ARRAYAGG(event.id)
   INTO v_locked
   FROM JSON_TABLE(p_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
@@ -49,7 +53,8 @@ BEGIN
         AND (lease.token IS NOT NULL OR NOT queued.destination MEMBER OF (v_names))
     );
 
-  -- The row of an ordering key stays if the key has other events, so the writers of a busy key are not disturbed.
+  -- Find the lock rows to delete. Skip ordering keys with other events so that writers using a busy
+  -- key aren't blocked.
   WITH settled AS (
     SELECT event.ordering_key, event.idempotency_key
     FROM JSON_TABLE(v_settled, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
@@ -76,8 +81,9 @@ BEGIN
 
   CALL take_writer_locks(v_keys, p_locks, v_busy);
 
-  -- If a writer holds an event's row of writer_locks, the event must stay, or nothing would lead to that row later. That does not
-  -- apply to an ordering key that has the erased value, because erase_writer_locks() finds that row.
+  -- Keep an event if a writer holds one of its writer_locks rows. Without the event, a later call
+  -- couldn't find that row. The exception is an ordering key that contains the erased value,
+  -- because erase_writer_locks() finds those rows.
   SELECT JSON_ARRAYAGG(item.id)
   INTO p_free
   FROM JSON_TABLE(v_settled, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item

@@ -1,13 +1,15 @@
--- Tells whether p_text contains p_wanted in any case, however a JSON encoder has escaped it, and also in JSON within JSON.
+-- Returns whether p_text contains p_wanted, ignoring case and JSON escaping. This includes JSON
+-- that's nested in a JSON string.
 --
--- Only the escapes of the wanted characters are decoded, and all other backslashes are dropped. A regular expression would exceed
--- regexp_time_limit on a large payload.
+-- It decodes only the Unicode escapes for characters in p_wanted and drops all other backslashes. A
+-- regular expression would exceed regexp_time_limit on a large payload.
 CREATE FUNCTION outbox.mentions(p_text LONGTEXT, p_wanted TEXT)
 RETURNS BOOLEAN
 NO SQL
 BEGIN
   DECLARE c_backslash CHAR(1) DEFAULT CHAR(92 USING utf8mb4);
-  -- This stands for the beginning of a Unicode escape. JSON text has no control characters of its own.
+  -- A placeholder for the start of a Unicode escape. JSON text can't contain this control character
+  -- unescaped.
   DECLARE c_escape CHAR(1) DEFAULT CHAR(1 USING utf8mb4);
 
   DECLARE v_text LONGTEXT DEFAULT REPLACE(REPLACE(LOWER(p_text), CONCAT(c_backslash, 'u'), c_escape), c_backslash, '');
@@ -17,7 +19,8 @@ BEGIN
 
   WHILE CHAR_LENGTH(v_characters) > 0 AND LOCATE(c_escape, v_text) > 0 DO
     SET v_character = LEFT(v_characters, 1);
-    -- A character beyond the first plane has eight digits, and is escaped as a pair of surrogates.
+    -- A character outside the Basic Multilingual Plane has eight hex digits and is escaped as a
+    -- surrogate pair.
     SET v_hex = LOWER(HEX(CONVERT(v_character USING utf16)));
     SET v_text = REPLACE(
       v_text,

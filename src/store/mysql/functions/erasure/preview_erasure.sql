@@ -1,8 +1,13 @@
--- Counts one batch of the events that erase() would remove. Returns the JSON text {"events", "undelivered", "queued", "sample",
--- "ids", "refused", "held", "after"}. The last four list the batch's events and rows of adopted tables, and give its position.
--- p_after is NULL at first, and then the "after" of the call before. That is null at the end.
+-- Counts one batch of the events that erase() would remove. Returns JSON text with these fields:
+--   events, undelivered, queued   The counts for this batch.
+--   sample                        Up to 10 event IDs.
+--   ids, refused, held            The batch's events and its rows from adopted tables.
+--   after                         The next call's p_after, or null after the last batch.
 --
--- The role outbox_eraser must not call this, because guessing texts would reveal what payloads contain.
+-- For the first call, specify NULL for p_after.
+--
+-- Don't grant this function to the outbox_eraser role. A caller could discover what payloads
+-- contain by guessing search text.
 CREATE FUNCTION outbox.preview_erasure(p_selector LONGTEXT, p_after TEXT)
 RETURNS LONGTEXT
 READS SQL DATA
@@ -12,7 +17,8 @@ BEGIN
   DECLARE v_ids, v_refused, v_held, v_counts JSON;
   DECLARE v_adopted INT;
 
-  -- The rows of adopted tables come after the last event. Only their position names a table.
+  -- Search the rows from adopted tables after the last event. Only their cursor has a "table"
+  -- field.
   IF JSON_EXTRACT(p_after, '$.table') IS NULL THEN
     CALL find_erasable(v_selector, v_after, v_ids);
   END IF;

@@ -1,11 +1,14 @@
--- Checks the selector of an erasure. No error repeats its value. It is a JSON object with exactly one of these fields:
+-- Validates an erasure's selector. Error messages never include its value. The selector must be a
+-- JSON object with exactly one of these fields:
+--   ids           1 to 100 event IDs.
+--   aggregateId   An aggregate ID. To narrow the match, you can add aggregateType.
+--   orderingKey   An ordering key.
+--   containing    Text to find in the payload, the headers or another column.
 --
---   ids           1 to 100 ids of events
---   aggregateId   which "aggregateType" may narrow
---   orderingKey
---   containing    a text in the payload, the headers or another column
---
--- The result has three more: "by" names that field, "value" is its value unless that is a list, and "pattern" finds it in a text.
+-- Returns the selector with these additional fields:
+--   by        The name of the specified field.
+--   value     That field's value. Omitted for ids.
+--   pattern   A regular expression that finds the value in text.
 CREATE FUNCTION outbox.read_selector(p_selector LONGTEXT)
 RETURNS JSON
 NO SQL
@@ -33,7 +36,8 @@ BEGIN
     SET v_problem = CONCAT(v_by, IF(v_has_type, ' and aggregateType', ''), ' must be a string of 1 to 255 characters');
   ELSE
     SET v_value = JSON_UNQUOTE(JSON_EXTRACT(v_selector, CONCAT('$.', v_by)));
-    -- mentions() ignores backslashes, and does not decode the escapes of control characters.
+    -- mentions() ignores backslashes, so they don't count toward the minimum length. It also
+    -- doesn't decode escaped control characters, so reject those.
     IF v_by = 'containing' AND (
       CHAR_LENGTH(REPLACE(REPLACE(v_value, ' ', ''), CHAR(92 USING utf8mb4), '')) < c_min_text_chars
       OR REGEXP_LIKE(v_value, '[\\x00-\\x1f]')

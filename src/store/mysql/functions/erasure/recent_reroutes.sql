@@ -1,8 +1,10 @@
--- Sets p_mark to a number that changes whenever an operator has rerouted events, or to NULL if none ever has.
+-- Sets p_mark to a number that changes whenever an operator reroutes events, or to NULL if the
+-- audit log has no reroutes.
 CREATE PROCEDURE outbox.recent_reroutes(OUT p_mark BIGINT)
 READS SQL DATA
 BEGIN
-  -- Entries can commit out of order, so the highest id alone would miss one.
+  -- Sum the recent IDs because entries can commit out of order. The highest ID alone could miss
+  -- one.
   SELECT SUM(recent.id)
   INTO p_mark
   FROM (

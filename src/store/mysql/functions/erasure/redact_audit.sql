@@ -1,7 +1,8 @@
--- Removes the value of a selector from read_selector() from the reasons and filters of one page of the audit log. p_after is NULL
--- at first, and is moved for the next call. It is NULL again at the end.
+-- Removes the selector's value from the reasons and filters on one page of the audit log. Actors
+-- are never redacted because an operator could otherwise erase the record of who did what.
 --
--- Actors stay. Otherwise an operator could erase who did what.
+-- p_selector comes from read_selector(). p_after is the cursor. Specify NULL for the first call,
+-- and repeat until it's NULL again.
 CREATE PROCEDURE outbox.redact_audit(p_selector JSON, INOUT p_after TEXT)
 MODIFIES SQL DATA
 BEGIN
@@ -11,12 +12,13 @@ BEGIN
   DECLARE v_after BIGINT DEFAULT COALESCE(p_after, 0);
   DECLARE v_entries JSON;
 
-  -- Cleanup may have deleted these events before, and left their ids.
+  -- The audit log can still contain the IDs of events that cleanup already deleted.
   IF p_after IS NULL THEN
     CALL forget_audited_events(v_ids);
   END IF;
 
-  -- An UPDATE with this search would wait for the entries of actions that are still running.
+  -- Read first, then update by primary key. Searching in the UPDATE would wait for the entries of
+  -- uncommitted actions.
   SELECT IF(COUNT(*) = c_page_rows, MAX(page.id), NULL), JSON_ARRAYAGG(IF(page.has_value, page.id, NULL))
   INTO p_after, v_entries
   FROM (

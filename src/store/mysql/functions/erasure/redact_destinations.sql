@@ -1,10 +1,12 @@
--- Removes the value of a selector from read_selector() from the destinations' last errors, and from the reasons of their pauses.
+-- Redacts each destination's last error or pause reason if it contains the selector's value.
+-- p_selector comes from read_selector().
 CREATE PROCEDURE outbox.redact_destinations(p_selector JSON)
 MODIFIES SQL DATA
 BEGIN
-  -- redact_errors.sql explains this.
+  -- A shorter value could match a status code or port in an error.
   DECLARE c_min_value_chars INT DEFAULT 6;
-  -- A deployment recognizes its own pauses by their reasons, and a short value such as 1 can match an ARN in one by chance.
+  -- Matches the reasons that a deployment uses to recognize its own pauses. A short value such as 1
+  -- could accidentally match an ARN in them, so it must not cause them to be redacted.
   DECLARE c_deployment TEXT DEFAULT
     '^(The destination has been renamed, and its|The bus or topic is new to this outbox)';
 

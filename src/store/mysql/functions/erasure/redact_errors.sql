@@ -1,15 +1,19 @@
--- Examines one page of the queue and of the receipts for the value of a selector from read_selector(). p_after is NULL at first,
--- and is moved for the next call. It is NULL again at the end.
+-- Searches one page of the queue and the receipts for the selector's value, and redacts the errors
+-- that contain it. A request's error is stored for every event in that request, so any event's
+-- error might quote the value.
 --
--- An error about one request is stored for all of its events, so the error of any event may quote the value. It is replaced.
--- p_orphans lists the events that were deleted by hand, and whose rows here still have the value as their ordering key.
+-- Sets p_orphans to the IDs of manually deleted events if their remaining rows contain the value in
+-- the ordering key.
+--
+-- p_selector comes from read_selector(). p_after is the cursor. Specify NULL for the first call,
+-- and repeat until it's NULL again.
 CREATE PROCEDURE outbox.redact_errors(p_selector JSON, INOUT p_after TEXT, OUT p_orphans JSON)
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_page_rows INT DEFAULT 20000;
-  -- A shorter value would match a status code or a port.
+  -- A shorter value could match a status code or port in an error.
   DECLARE c_min_value_chars INT DEFAULT 6;
-  -- The column takes any text, and the last code point sorts after all of it.
+  -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
 
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
@@ -27,7 +31,8 @@ BEGIN
     ) page_end;
     SET v_to = COALESCE(p_after, c_highest_id);
 
-    -- One statement has one snapshot, so it sees an event that is being delivered in one table or the other.
+    -- Read both tables in one snapshot so that an event that's being delivered appears in one of
+    -- them.
     WITH page AS (
       SELECT event_id, ordering_key, last_error AS error
       FROM queue FORCE INDEX (queue_event)
@@ -42,7 +47,7 @@ BEGIN
     examined AS (
       SELECT DISTINCT
         event_id,
-        -- IF evaluates its parts in order, so the slow function runs only for the rows that need it.
+        -- IF guarantees the evaluation order, so the slow redact() call runs only when necessary.
         CASE
           WHEN IF(
             LOCATE(LOWER(v_value), LOWER(ordering_key)) > 0

@@ -1,5 +1,6 @@
--- Returns the filter of an audit entry without the value of a selector from read_selector(), and without the ids in the JSON
--- array p_ids. The nil UUID takes the place of each id, so that the list keeps its length.
+-- Returns an audit entry's filter with the selector's value and the IDs in p_ids removed. Each ID
+-- is replaced with the nil UUID to preserve the list's length. p_selector comes from
+-- read_selector(), and p_ids is a JSON array.
 CREATE FUNCTION outbox.redact_filter(p_filter JSON, p_selector JSON, p_ids JSON)
 RETURNS JSON
 READS SQL DATA
@@ -28,8 +29,8 @@ BEGIN
     SET v_filter = JSON_REPLACE(v_filter, '$.ids', v_ids);
   END IF;
 
-  -- The cursor "next" of an abandoned erasure may list erased ids. Removing it makes a running erasure start over, so it is
-  -- removed only when no event of its batch is queued.
+  -- An abandoned erasure's "next" cursor might contain erased IDs. Removing the cursor would
+  -- restart an erasure that's still running, so remove it only if none of its batch is queued.
   IF JSON_EXTRACT(v_filter, '$.next.batch') IS NOT NULL THEN
     SELECT IF(COUNT(*) = 0, JSON_REMOVE(v_filter, '$.next'), v_filter)
     INTO v_filter

@@ -1,15 +1,18 @@
--- Keeps an erasure from causing the delivery of one of its own events. A blocker is a queued event with an ordering key that has
--- failed, was rejected or is a suspected poison event. Erasing it lets relays send the events behind it, so it must stay while
--- any of those is still to be erased.
+-- Prevents an erasure from causing the delivery of events that it's supposed to erase. A blocker is
+-- a queued event with an ordering key that failed, was rejected or is a suspected poison event.
+-- Erasing it lets relays send the events behind it, so it must remain while any of those events
+-- still has to be erased.
 --
--- The JSON array p_free lists the events of the batch p_ids that could be erased now. This removes the blockers that must stay,
--- and sets it to NULL if nothing is left. A blocker stays if an event of this batch stays behind it, for example one that is in
--- flight to another destination. It also stays unless find_last_blockers() has listed it in p_last_blockers, and no events have
--- been rerouted since.
+-- p_free is a JSON array of the events in the p_ids batch that could be erased now. This procedure
+-- removes the blockers that must remain, and sets p_free to NULL if no events are left. A blocker
+-- must remain in any of these cases:
+--   1. A later event with the same key is in this batch but can't be erased yet, for example
+--      because it's leased at another destination.
+--   2. find_last_blockers() didn't include it in p_last_blockers.
+--   3. An operator rerouted events after find_last_blockers() ran.
 --
--- The caller is erase_events(), which holds the destination locks.
---
--- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say.
+-- The caller, erase_events(), holds the destination locks. STRAIGHT_JOIN and FORCE INDEX force one
+-- lookup per event, regardless of statistics.
 CREATE PROCEDURE outbox.spare_blockers(INOUT p_free JSON, p_ids JSON, p_last_blockers JSON)
 READS SQL DATA
 BEGIN
@@ -18,7 +21,7 @@ BEGIN
 
   CALL recent_reroutes(v_reroutes);
 
-  -- An event that stays may itself be blocked in another queue, so the search repeats.
+  -- Repeat until nothing changes because a spared event might be behind a blocker in another queue.
   REPEAT
     WITH staying AS (
       SELECT queued.destination, queued.ordering_key, MAX(queued.seq) AS last_seq
