@@ -1,4 +1,6 @@
--- Returns a key's low-water mark: a seq below which it has no event in this queue, and will get none. See raise_key_floors.sql.
+-- Returns an ordering key's floor at a destination. No event with that key is queued below this
+-- seq, now or later in the same epoch. If no floor is stored, the result is lower than any seq. For
+-- details, see raise_key_floors.sql.
 CREATE FUNCTION outbox.key_floor(p_destination VARCHAR(255), p_key VARCHAR(255), p_epoch VARCHAR(100))
 RETURNS BIGINT
 READS SQL DATA

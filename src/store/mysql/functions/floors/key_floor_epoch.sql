@@ -1,14 +1,19 @@
--- Returns the epoch of a queue's key_floors, or NULL if the queue has no low-water mark. A key's mark is valid only in the epoch
--- in which it was stored, so a new epoch invalidates all marks without deleting a row.
+-- Returns the current epoch for a destination's key floors, or NULL if its queue has no floor. A
+-- key floor is valid only in the epoch that stored it, so a new epoch invalidates all key floors
+-- without deleting any rows.
 --
--- The epoch changes whenever the queue gets a mark after a break, so no key's mark survives a restore that has set seq back.
--- It also changes with each entry of the audit log, because a reroute, a replay or a repair can queue an event below a key's
--- mark. The routines of earlier releases write that log too, and a snapshot has the entry if it has the event.
+-- The epoch changes in two cases:
+--   1. The queue gets a floor after a period without renewals. This prevents key floors from
+--      surviving a restore that reset seq to a lower value.
+--   2. An entry is added to the audit log. A reroute, replay or repair can queue an event below its
+--      key's floor. Routines from earlier releases also write these entries, and any snapshot that
+--      includes the event includes the entry.
 CREATE FUNCTION outbox.key_floor_epoch(p_destination VARCHAR(255))
 RETURNS VARCHAR(100)
 READS SQL DATA
 BEGIN
-  -- Entries can commit out of order, so the highest id alone would miss one.
+  -- Sum the recent IDs because entries can commit out of order. The highest ID alone could miss
+  -- one.
   DECLARE c_recent_entries INT DEFAULT 1000;
 
   DECLARE v_epoch VARCHAR(100);

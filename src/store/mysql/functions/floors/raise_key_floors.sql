@@ -1,11 +1,15 @@
--- Raises the low-water mark of each key in p_taken, a JSON array of seq, to its head. The search for the key's next head starts
--- there, and not at its first dead index record. Call it under the locks of the destination and of the queue of unrouted events.
+-- Raises the floor for each ordering key in p_taken, a JSON array of seq values, to the key's head.
+-- Later searches for a head start at the floor, which skips the key's dead index records.
 --
--- Order depends on these marks. A writer draws seq under the key's lock, so a snapshot that has a written event has all earlier
--- ones of its key. No event can therefore appear below such a head, except through reroute() or an operator. key_floor_epoch()
--- covers the operators.
+-- To preserve order, an event must never be queued below its key's floor. A writer holds the key's
+-- lock while allocating seq, so a snapshot that includes one written event includes all earlier
+-- events with that key. Only reroute() and operator actions can add an event below a head. The
+-- conditions below handle reroute(), and key_floor_epoch() handles operator actions.
 --
--- The table is a cache with a fixed number of slots, so it needs no cleanup. A key that loses its slot only has a longer search.
+-- The key_floors table is a cache with a fixed number of slots, so it doesn't need cleanup. If a
+-- key loses its slot, its next search just takes longer.
+--
+-- The caller must hold the locks for the destination and the unrouted queue.
 CREATE PROCEDURE outbox.raise_key_floors(p_destination VARCHAR(255), p_epoch VARCHAR(100), p_taken JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -29,14 +33,15 @@ BEGIN
   STRAIGHT_JOIN queue head FORCE INDEX (PRIMARY)
     ON head.seq = heads.seq
     AND head.destination = p_destination
-  -- A replay or a repair draws seq without the key's lock, so a writer may yet commit a lower one. Both list their events here.
+  -- Skip events that appear in audit_events. Replays and repairs, which are recorded there,
+  -- allocate seq without the key's lock, so a writer might still commit a lower seq.
   WHERE (
       SELECT 1
       FROM audit_events changed FORCE INDEX (PRIMARY)
       WHERE changed.event_id = head.event_id
       LIMIT 1
     ) IS NULL
-    -- reroute() could move an earlier event of the key into this queue.
+    -- Skip keys with unrouted events because reroute() could move an earlier event into this queue.
     AND (
       SELECT 1
       FROM queue unrouted FORCE INDEX (queue_key)
@@ -45,7 +50,7 @@ BEGIN
       LIMIT 1
     ) IS NULL;
 
-  -- An INSERT with the search above would lock what it reads.
+  -- Insert in a separate statement because INSERT ... SELECT would lock the rows it searches.
   INSERT INTO key_floors (destination, slot, fingerprint, seq)
   SELECT p_destination, raised.slot, raised.fingerprint, raised.seq
   FROM JSON_TABLE(v_floors, '$[*]' COLUMNS (

@@ -1,20 +1,23 @@
--- Sets a queue's low-water mark if many dead index records precede its first due event, and removes the mark otherwise. InnoDB
--- keeps those records while an older snapshot exists. Columns and tables call a low-water mark a floor.
+-- Sets a destination's floor if many dead index records precede its first due event, and removes
+-- the floor otherwise. A floor is a low-water mark. Searches for first attempts start there to skip
+-- dead records that InnoDB can't purge while an old snapshot is held.
 --
--- Searches for first attempts start at the mark. It is only a hint: an event can appear below it, for example if its transaction
--- was long. Such an event is found when the mark has expired, and claim() calls this procedure again.
+-- An event can appear below the floor, for example when a long-running transaction commits. It's
+-- found after the floor expires, when claim() calls this procedure again.
 --
--- Call it under the destination lock.
+-- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.renew_floor(p_destination VARCHAR(255))
 MODIFIES SQL DATA
 BEGIN
-  -- A routine cannot count the records that InnoDB skips, so the search is timed. This is the time for about 20,000 of them.
+  -- A routine can't count the records that InnoDB skips, so time the search instead. This threshold
+  -- corresponds to about 20,000 dead records.
   DECLARE c_slow_search_us INT DEFAULT 2000;
-  -- One slow search may only have waited for the CPU or the disk.
+  -- Require multiple slow searches because one might just have waited for the CPU or disk.
   DECLARE c_searches_for_new_floor INT DEFAULT 3;
-  -- This leaves time for ordinary transactions to commit.
+  -- The floor doesn't delay an event that's committed within this time of being written.
   DECLARE c_slack_seconds INT DEFAULT 1;
-  -- After a longer break, the database may have been restored.
+  -- Start a new epoch if renewals stop for longer than this, because the database might have been
+  -- restored.
   DECLARE c_max_break_seconds INT DEFAULT 10;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -29,7 +32,7 @@ BEGIN
   WHERE name = p_destination;
 
   REPEAT
-    -- SYSDATE is the only clock that advances during a statement.
+    -- Use SYSDATE() because the other clock functions don't advance during a statement.
     SET v_started_at = SYSDATE(6);
     SELECT first_due_at(p_destination, 0, NULL)
     INTO v_first_due_at;

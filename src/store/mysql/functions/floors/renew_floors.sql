@@ -1,7 +1,9 @@
--- Renews the expired low-water marks of p_destinations, a JSON array of names. Call it under the destination locks.
+-- Renews the expired floors for p_destinations, a JSON array of names. The caller must hold the
+-- destination locks.
 --
--- A relay may take an empty claim that admits all suspects as proof that nothing is due, and end its pass. For such a claim,
--- p_is_exhaustive also renews each mark above which nothing is due.
+-- A relay might stop after an empty claim that allowed all suspects, so that claim must also find
+-- events below the floors. It sets p_is_exhaustive, which additionally renews every floor that has
+-- no due first attempts above it.
 CREATE PROCEDURE outbox.renew_floors(p_destinations JSON, p_is_exhaustive BOOLEAN)
 MODIFIES SQL DATA
 BEGIN

@@ -1,5 +1,5 @@
--- Returns the seq of up to p_length events of a key as a JSON array if p_seq is its head, and otherwise NULL. It searches from
--- the key's low-water mark on.
+-- If p_seq is the head for p_key, returns a JSON array with the seq values of the key's first
+-- p_length events. Otherwise, returns NULL. The search starts at the key's floor.
 CREATE FUNCTION outbox.run_above_floor(
   p_destination VARCHAR(255),
   p_key VARCHAR(255),
@@ -18,7 +18,8 @@ BEGIN
   SELECT key_floor(p_destination, p_key, p_epoch)
   INTO v_floor;
 
-  -- A row that was queued by hand may be below the mark, and must not be stranded there.
+  -- Ignore a floor that's above p_seq. Otherwise, a manually queued row below the floor would never
+  -- be claimed.
   SELECT events_of_key(p_destination, p_key, IF(v_floor <= p_seq, v_floor, c_no_floor), p_length)
   INTO v_run;
 
