@@ -1,8 +1,9 @@
--- Chooses the events that a claim takes before the first attempts at the front of a queue. Events that an operator has sent come
--- first. If the circuit is half-open, probes follow. If it is closed, up to p_retries retries of rejected events follow. Apart
--- from probes, it chooses at most p_rows events. p_chosen is a JSON array of their seq.
+-- Selects the preferred events, which a claim takes ahead of the front of the queue, and sets
+-- p_chosen to a JSON array of their seq values. Events that an operator retried come first. They're
+-- followed by probes if the circuit is half-open, or by up to p_retries previously rejected events
+-- if it's closed. Only probes can exceed p_rows.
 --
--- Call it under the destination lock.
+-- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.choose_retries_and_probes(
   p_destination VARCHAR(255),
   p_rows INT,
@@ -17,7 +18,7 @@ BEGIN
   DECLARE c_priority_retry INT DEFAULT -1;
   DECLARE c_probes INT DEFAULT 10;
   DECLARE c_probes_for_new_events INT DEFAULT 2;
-  -- choose_heads() looks at this many events at each end of the queue.
+  -- The number of events that choose_heads() examines at each end of the queue.
   DECLARE c_narrow_window INT DEFAULT 100;
   DECLARE c_wide_window INT DEFAULT 10000;
 
@@ -32,7 +33,8 @@ BEGIN
   SET p_chosen = JSON_ARRAY();
 
   IF v_is_probe AND NOT v_has_failures THEN
-    -- Without consecutive failures, throttling has opened the circuit. Any one event shows whether that is over.
+    -- There were no consecutive failures, so throttling opened the circuit. A single event is
+    -- enough to test whether the destination is still throttling.
     CALL choose_heads(p_destination, c_priority_operator, 1, c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_priority_first_attempt, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_priority_retry, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
@@ -46,10 +48,11 @@ BEGIN
     SET v_retries = LEAST(p_retries, p_rows - v_operator_rows);
 
     IF v_is_probe AND v_operator_rows > 0 THEN
-      -- What an operator has sent takes the place of most probes, but must not keep new events from being tried.
+      -- Events that an operator retried replace most probes. Add a few first attempts in case the
+      -- retried events are all rejected again.
       CALL choose_heads(p_destination, c_priority_first_attempt, c_probes_for_new_events, c_wide_window, p_in_flight, p_chosen);
     ELSEIF v_is_probe THEN
-      -- One probe is left for an event that was rejected before, in case the destination has been fixed for those.
+      -- Reserve one probe for a previously rejected event in case the destination now accepts it.
       CALL choose_heads(p_destination, c_priority_first_attempt, c_probes - 1, c_wide_window, p_in_flight, p_chosen);
       CALL choose_heads(p_destination, c_priority_retry, c_probes - JSON_LENGTH(p_chosen), c_wide_window, p_in_flight, p_chosen);
     ELSEIF NOT v_retries_are_delayed THEN

@@ -1,11 +1,11 @@
--- Returns the state of a destination's circuit breaker, given the columns of its row:
---   closed     Claims take its events.
---   open       Claims take nothing until paused_until. That is the end of a backoff, of an operator's pause, or of the lease of
---              the probes that a relay is sending.
---   half_open  That time has passed, and the next claim takes probes.
+-- Returns the state of a destination's circuit breaker, based on two columns from its row:
+--   closed      Events are claimed normally.
+--   open        Nothing is claimed until paused_until, which is the end of a backoff, an operator's
+--               pause or the lease for the probes that a relay is sending.
+--   half_open   paused_until is in the past, so the next claim takes probes.
 --
--- The column failures counts how often in a row the circuit has opened. Decision 51 has a diagram of the transitions.
--- Only the routines of this folder interpret the circuit's columns.
+-- The failures column counts how many consecutive times the circuit opened. Only routines in this
+-- folder interpret the circuit's columns. For a state diagram, see ADR 51.
 CREATE FUNCTION outbox.circuit_state(p_failures INT, p_paused_until DATETIME(3))
 RETURNS VARCHAR(20)
 NO SQL

@@ -1,11 +1,13 @@
--- Closes the half-open circuit of each of p_destinations (a JSON array of names) if its queue has no events left, because no
--- probe could ever close it. Call it under the destination locks.
+-- Closes a half-open circuit if there are no events left to use as probes. Otherwise, the circuit
+-- would remain half-open for as long as the destination is idle.
+--
+-- p_destinations is a JSON array of the destinations to check. The caller must hold their locks.
 CREATE PROCEDURE outbox.close_circuit_if_idle(p_destinations JSON)
 MODIFIES SQL DATA
 BEGIN
   DECLARE v_idle JSON;
 
-  -- An UPDATE with this search would lock the queue. So read first, and update by primary key.
+  -- Read first, then update by primary key. Searching in the UPDATE would lock queue rows.
   SELECT JSON_ARRAYAGG(destination.name)
   INTO v_idle
   FROM destinations destination

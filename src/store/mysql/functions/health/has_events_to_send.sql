@@ -1,5 +1,6 @@
--- Tells whether a queue has an event that is due or waits for its retry. Scheduled and failed events do not count, nor do those
--- that are parked behind a failed one.
+-- Returns whether a destination has an event that's due or waiting for a retry. It checks only the
+-- earliest event per priority. Scheduled, failed and parked events don't count, and neither do
+-- suspects.
 CREATE FUNCTION outbox.has_events_to_send(p_destination VARCHAR(255))
 RETURNS BOOLEAN
 READS SQL DATA
@@ -12,7 +13,7 @@ BEGIN
     INTO v_found
     FROM (
       SELECT queued.due_at
-      FROM queue queued FORCE INDEX (queue_priority) -- A queue's statistics are always stale.
+      FROM queue queued FORCE INDEX (queue_priority) -- The queue's statistics are usually stale.
       WHERE queued.destination = p_destination
         AND queued.suspect = FALSE
         AND queued.priority = v_priority

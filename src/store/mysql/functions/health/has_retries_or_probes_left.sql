@@ -1,12 +1,14 @@
--- Tells whether another call of choose_retries_and_probes() would meet further events, after one that has chosen none. Such a
--- call has parked the events that it met, so a due event that is not in flight has not been examined yet.
+-- Returns whether calling choose_retries_and_probes() again would reach more events after a call
+-- that returned none. That call parked the blocked events it examined, so any due, unleased event
+-- that remains still has to be handled.
 --
--- Call it under the destination lock. lease_events.sql explains the hints.
+-- The caller must hold the destination lock. For the optimizer hints, see lease_events.sql.
 CREATE FUNCTION outbox.has_retries_or_probes_left(p_destination VARCHAR(255), p_retries INT, p_in_flight JSON)
 RETURNS BOOLEAN
 READS SQL DATA
 BEGIN
-  -- This is the smallest window of choose_retries_and_probes(), so its next call reaches any event that is found here.
+  -- Match the smallest window in choose_retries_and_probes() so that its next call reaches any
+  -- event found here.
   DECLARE c_narrow_window INT DEFAULT 100;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);

@@ -1,8 +1,12 @@
--- Keeps a circuit open until p_until, or makes an open one half-open at once if that is NULL. A claim of probes passes the end of
--- its lease, so that other relays wait for their outcome. An operator's pause stays.
--- Call it under the destination lock.
+-- Keeps a circuit open until p_until. If p_until is NULL, an open circuit becomes half-open
+-- immediately. A claim that takes probes passes its lease's expiration time so that other relays
+-- wait for the outcome. The keep_pause trigger prevents this procedure from changing an operator's
+-- pause.
+--
+-- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.move_backoff_end(p_destination VARCHAR(255), p_until DATETIME(3))
 MODIFIES SQL DATA
-UPDATE destinations destination FORCE INDEX (PRIMARY) -- A scan would wait for the locks of other destinations.
+-- A scan would wait for other destinations' locks.
+UPDATE destinations destination FORCE INDEX (PRIMARY)
 SET destination.paused_until = COALESCE(p_until, '1970-01-01')
 WHERE destination.name = p_destination

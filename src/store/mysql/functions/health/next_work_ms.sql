@@ -1,6 +1,8 @@
--- Returns the time until a claim may find work: 0 if it may now, and NULL if no event will become due by itself. A leased event
--- counts as due, and so does one that waits for the rate. Failed and parked events do not count, nor do those of a paused
--- destination. The result allows for the circuit's backoff.
+-- Returns the number of milliseconds until a claim might find work, including any circuit backoff.
+-- The result is 0 if work is due now, or NULL if no event will become due without intervention.
+--
+-- Leased and rate-limited events count as due. Failed events, parked events and destinations that
+-- are paused or no longer configured are ignored.
 CREATE FUNCTION outbox.next_work_ms()
 RETURNS BIGINT
 READS SQL DATA

@@ -1,5 +1,6 @@
--- Tells whether a circuit is open or half-open because the destination responds, but rejects every request. The arguments are
--- columns of its row. This only describes the outage. Relays treat it like any other.
+-- Returns whether a circuit is open or half-open because the destination is responding but
+-- rejecting every request. The arguments are columns from the destination's row. This is used only
+-- for reporting. Relays handle it like any other outage.
 CREATE FUNCTION outbox.rejects_all(p_failures INT, p_paused_until DATETIME(3), p_error_code TEXT, p_unavailable BOOLEAN)
 RETURNS BOOLEAN
 NO SQL

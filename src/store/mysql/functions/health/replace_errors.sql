@@ -1,5 +1,7 @@
--- Replaces the text of the last error, or of the reason for a pause, at p_destinations (a JSON array of names). Their circuits
--- stay as they are. Call it under the locks of all destinations.
+-- Replaces the last error message or pause reason for each destination in p_destinations, a JSON
+-- array of names, without changing the state of its circuit.
+--
+-- The caller must hold the locks for all destinations.
 CREATE PROCEDURE outbox.replace_errors(p_destinations JSON, p_text VARCHAR(2000))
 MODIFIES SQL DATA
 BEGIN
@@ -10,7 +12,8 @@ BEGIN
   FROM destinations
   WHERE name MEMBER OF (p_destinations);
 
-  -- The trigger keep_pause allows no change during an operator's pause. Nobody else sees the row without its pause.
+  -- The keep_pause trigger protects the reason while a destination is paused, so clear the pause
+  -- and restore it. Other transactions never see the intermediate state.
   UPDATE destinations
   SET paused_until = '1970-01-01', error_code = NULL
   WHERE name MEMBER OF (p_destinations);

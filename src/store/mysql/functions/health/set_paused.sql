@@ -1,5 +1,6 @@
--- Pauses or resumes a destination, and records that in the audit log. Returns false if it was in that state already, or does not
--- exist. A repeated p_request returns true and changes nothing. The trigger keep_pause protects the pause from other updates.
+-- Pauses or resumes a destination and records the action in the audit log. Returns false if the
+-- destination doesn't exist or is already in that state. Repeating a recorded p_request returns
+-- true and has no effect. The keep_pause trigger protects the pause from other updates.
 CREATE FUNCTION outbox.set_paused(
   p_destination VARCHAR(255),
   p_paused BOOLEAN,
@@ -23,7 +24,8 @@ BEGIN
     RETURN TRUE;
   END IF;
 
-  -- An operator's pause replaces that of a rename, which the migration would end. Nobody else sees the row without a pause.
+  -- If the destination is paused for a rename, replace that pause so that the migration doesn't
+  -- resume a destination that an operator paused. Other transactions never see it unpaused.
   UPDATE destinations d
   SET d.paused_until = '1970-01-01', d.error_code = NULL
   WHERE d.name = p_destination
