@@ -1,16 +1,20 @@
--- Counts lost events, which are in no queue and have no receipt, at a cost that does not grow with the table.
--- Returns {"lost", "start_id", "next_id"}.
+-- Counts lost events, which aren't in any queue and have no receipt. Returns {"lost", "start_id",
+-- "next_id"}.
 --
--- It examines the p_rows newest events by their UUIDv7, and p_rows more from the position of a scan that runs through the table
--- from high ids to low ones. In that direction the scan always reaches the end, however fast services write.
--- next_id is where it goes on, or null to begin again. It stays at a lost event, so that one is counted until it is repaired.
+-- To keep the cost independent of the table's size, each call examines the newest p_rows events by
+-- UUIDv7, plus the next p_rows events in an ongoing scan of the table. The scan goes from high IDs
+-- to low IDs, so it finishes regardless of how fast services write.
+--
+-- next_id is where the scan continues, or null to start over. The scan stops at a lost event so
+-- that the event is counted until it's repaired.
 CREATE FUNCTION outbox.find_lost_events(p_rows INT)
 RETURNS JSON
 READS SQL DATA
 BEGIN
-  -- The column takes any text, and the last code point sorts after all of it.
+  -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
-  -- Nearly all random ids, such as those of adopted tables, lie above tomorrow's UUIDv7. The day allows for a service's clock.
+  -- Search for the newest events below tomorrow's UUIDv7. This excludes nearly all random IDs, such
+  -- as IDs from adopted tables. The extra day allows for clock skew in services.
   DECLARE c_tomorrow BIGINT DEFAULT TIMESTAMPDIFF(SECOND, '1970-01-01', UTC_TIMESTAMP() + INTERVAL 1 DAY) * 1000;
   DECLARE c_newest_id CHAR(36) DEFAULT LOWER(LEFT(LPAD(HEX(c_tomorrow), 12, '0'), 8));
 
@@ -22,8 +26,9 @@ BEGIN
   FROM event_scan scan;
   SET v_from = COALESCE(v_start, c_highest_id);
 
-  -- One statement has one snapshot, so an event that is delivered or cleaned up meanwhile does not look lost.
-  -- FORCE INDEX makes each subquery one lookup, whatever the statistics say.
+  -- Use a single statement, and therefore one snapshot, so that an event that's concurrently
+  -- delivered or cleaned up doesn't appear lost. FORCE INDEX makes each subquery a single lookup,
+  -- regardless of statistics.
   WITH page AS (
     SELECT id
     FROM events FORCE INDEX (PRIMARY)
@@ -47,7 +52,7 @@ BEGIN
   RETURN JSON_OBJECT(
     'lost', v_lost,
     'start_id', v_start,
-    -- A monitor on a read-only server cannot move the scan.
+    -- On a read-only server, keep the current position because the monitor can't store a new one.
     'next_id', IF(@@read_only OR @@innodb_read_only OR @@transaction_read_only, v_start, COALESCE(v_highest_lost, v_page_end))
   );
 END

@@ -1,5 +1,6 @@
--- Returns the earliest next_at among a queue's suspects, or among its other events, whether it has come or not.
--- has_due_events.sql explains why this is a function.
+-- Returns the earliest next_at among a destination's suspects or, if p_suspects is false, among its
+-- other events. The result can be in the future. For why this is a function, see
+-- has_due_events.sql.
 CREATE FUNCTION outbox.first_next_at(p_destination VARCHAR(255), p_suspects BOOLEAN)
 RETURNS DATETIME(3)
 READS SQL DATA
@@ -8,7 +9,7 @@ RETURN (
   FROM queue queued FORCE INDEX (queue_next)
   WHERE queued.destination = p_destination
     AND queued.suspect = p_suspects
-    -- This range starts behind the parked and failed events.
+    -- Use a range to skip parked and failed events, where next_at is NULL.
     AND queued.next_at >= '1000-01-01'
   ORDER BY queued.next_at
   LIMIT 1

@@ -1,6 +1,6 @@
--- Lists the oldest snapshots as a JSON array: the transactions that have kept InnoDB from purging the queue's deleted rows for
--- p_min_seconds. It never returns the text of a query. The result is null if there are none, or if this function's definer lacks
--- the privilege PROCESS.
+-- Returns a JSON array of the transactions that have been open for at least p_min_seconds and can
+-- prevent InnoDB from purging deleted queue rows. It never includes query text. The result is NULL
+-- if there are none, or if this function's definer doesn't have the PROCESS privilege.
 CREATE FUNCTION outbox.horizon_holders(p_min_seconds INT)
 RETURNS JSON
 READS SQL DATA
@@ -10,7 +10,7 @@ BEGIN
   DECLARE EXIT HANDLER FOR access_denied RETURN NULL;
 
   SELECT JSON_ARRAYAGG(JSON_OBJECT(
-    -- A prepared XA transaction outlives its session.
+    -- A transaction without a thread is a prepared XA transaction that outlived its session.
     'kind', IF(trx.thread = 0, 'prepared-transaction', 'session'),
     'name', IF(trx.thread = 0, trx.id, trx.thread),
     'user', process.user,
@@ -24,7 +24,7 @@ BEGIN
       TIMESTAMPDIFF(SECOND, CONVERT_TZ(trx_started, 'SYSTEM', '+00:00'), UTC_TIMESTAMP()) AS seconds
     FROM information_schema.innodb_trx
     WHERE trx_mysql_thread_id <> CONNECTION_ID()
-      -- Below REPEATABLE READ, a snapshot ends with its statement.
+      -- Below REPEATABLE READ, a transaction holds a snapshot only while a statement is running.
       AND (trx_isolation_level IN ('REPEATABLE READ', 'SERIALIZABLE') OR trx_query IS NOT NULL)
   ) trx
   LEFT JOIN information_schema.processlist process

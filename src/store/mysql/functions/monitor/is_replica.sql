@@ -1,4 +1,5 @@
--- Returns whether this server applies the changes of another one. It is false if this function's definer may not see that.
+-- Returns whether this server is replicating from another server. Returns false if this function's
+-- definer doesn't have permission to check.
 CREATE FUNCTION outbox.is_replica()
 RETURNS BOOLEAN
 READS SQL DATA
@@ -7,7 +8,8 @@ BEGIN
   DECLARE access_denied CONDITION FOR 1142;
   DECLARE EXIT HANDLER FOR access_denied RETURN FALSE;
 
-  -- This table is filled even if the Performance Schema is off. The primary of a group has an applier too.
+  -- This table is populated even if the Performance Schema is disabled. Ignore the Group
+  -- Replication channels because a group's primary also runs an applier.
   SELECT COUNT(*) > 0
   INTO v_is_replica
   FROM performance_schema.replication_applier_status applier

@@ -1,5 +1,5 @@
--- Lists the routines and triggers of the outbox for `outbox doctor`.
--- It is a function because information_schema hides from an operator whatever the operator may not run or change.
+-- Lists the outbox's routines and triggers for `outbox doctor`. Operators can't query
+-- information_schema directly because it hides objects that they aren't allowed to run or change.
 CREATE FUNCTION outbox.list_routines()
 RETURNS JSON
 READS SQL DATA

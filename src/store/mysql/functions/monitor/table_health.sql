@@ -1,5 +1,5 @@
--- Measures the health of the queue's tables for `outbox doctor`. It is a function because a view would need the caller's
--- privilege to see the transactions of others.
+-- Measures the health of the queue's tables for `outbox doctor`. This is a function because a view
+-- would require the caller to have permission to see other users' transactions.
 CREATE FUNCTION outbox.table_health()
 RETURNS JSON
 READS SQL DATA
@@ -14,12 +14,13 @@ BEGIN
         AND t.event_object_table = 'events'
         AND t.trigger_name LIKE 'enqueue%'
     ),
-    -- InnoDB cannot purge the rows that died after this transaction began, whichever database of the server it uses.
+    -- InnoDB can't purge rows deleted after the oldest transaction started, even if that
+    -- transaction uses another database on the server.
     'oldest_transaction_ms', (
       SELECT TIMESTAMPDIFF(MICROSECOND, CONVERT_TZ(MIN(x.trx_started), 'SYSTEM', '+00:00'), UTC_TIMESTAMP(6)) DIV 1000
       FROM information_schema.innodb_trx x
     ),
-    -- This is the length of the server's history list: the changes that wait to be purged.
+    -- The server's history list length, which counts the changes waiting to be purged.
     'dead_rows', (
       SELECT m.count
       FROM information_schema.innodb_metrics m
