@@ -1,11 +1,14 @@
--- Appends to p_chosen the seq of up to p_count due events of one priority, each of which is the head of its key and not in
--- p_in_flight. It looks at the p_window events at either end of the queue, and parks those among them that are not heads.
+-- Selects up to p_count due heads with the specified priority, excluding the events in p_in_flight,
+-- and appends their seq values to p_chosen. It examines p_window events at each end of the queue
+-- and parks the events that aren't heads. For these terms and the optimizer hints, see
+-- lease_events.sql.
 --
--- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
--- them. It alternates between the newest event, the rarest type and the oldest event, and chooses the rest at random.
--- First attempts are simply chosen from the newest end while the circuit is closed.
+-- Many of these events might be rejected for the same reason, so the selection is varied to keep
+-- them from delaying a healthy event. The first few picks alternate between the newest event, the
+-- rarest type and the oldest event, and the rest are random. The exception is first attempts while
+-- the circuit is closed, which are selected newest first.
 --
--- Call it under the destination lock. lease_events.sql explains the hints.
+-- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.choose_heads(
   p_destination VARCHAR(255),
   p_priority INT,
@@ -19,7 +22,7 @@ search: BEGIN
   DECLARE c_from_each_end INT DEFAULT 2;
   DECLARE c_max_types INT DEFAULT 4;
   DECLARE c_last_rank INT DEFAULT 1000;
-  -- This bounds the time for which the destination lock is held.
+  -- Limits how long parking keeps the destination locked.
   DECLARE c_max_parked INT DEFAULT 2000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -39,12 +42,12 @@ search: BEGIN
   WHERE name = p_destination;
 
   WITH in_flight AS (
-    -- DISTINCT makes MySQL materialise the list and index it.
+    -- DISTINCT makes MySQL materialize and index the list.
     SELECT DISTINCT leased.seq
     FROM JSON_TABLE(p_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
   ),
   both_ends AS (
-    -- The index alone answers these two searches.
+    -- The index covers both searches, so they don't read table rows.
     (
       SELECT queued.seq
       FROM queue queued FORCE INDEX (queue_priority)
@@ -68,7 +71,8 @@ search: BEGIN
     )
   ),
   available AS (
-    -- A checksum is much faster to sort than a type's name, and a collision only makes two types count as one.
+    -- A checksum sorts much faster than the event type. A collision only makes two types count as
+    -- one.
     SELECT
       queued.seq,
       queued.next_at,

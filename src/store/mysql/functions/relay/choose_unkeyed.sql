@@ -1,7 +1,9 @@
--- Chooses the first p_rows due events of a queue that are not in p_in_flight, if none of them has an ordering key. They then need
--- no search for heads and runs. p_candidates is a list for fit_claim(), or NULL if choose_runs() has to decide.
+-- Selects the first p_rows events at the front of the queue, excluding the events in p_in_flight.
+-- This fast path skips the search for heads and runs, so it applies only if none of these events
+-- has an ordering key. Sets p_candidates to the input for fit_claim(), or to NULL if the caller
+-- must use choose_runs() instead.
 --
--- Call it under the destination lock. lease_events.sql explains the hints.
+-- The caller must hold the destination lock. For the optimizer hints, see lease_events.sql.
 CREATE PROCEDURE outbox.choose_unkeyed(
   p_destination VARCHAR(255),
   p_from DATETIME(3),
@@ -12,11 +14,11 @@ CREATE PROCEDURE outbox.choose_unkeyed(
 READS SQL DATA
 BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  -- Events in flight are still due in the index, so the scan has to read past them.
+  -- Leased events are still due, so the scan must be able to read past them.
   DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
   DECLARE v_starts_unkeyed BOOLEAN;
 
-  -- This spares a queue with keys the scan below.
+  -- Check the first event so that queues with ordering keys can skip the larger scan below.
   SELECT (
     SELECT /*+ NO_ICP(queued) */ queued.ordering_key IS NULL
     FROM queue queued FORCE INDEX (queue_priority)
@@ -31,7 +33,7 @@ BEGIN
 
   IF v_starts_unkeyed THEN
     WITH in_flight AS (
-      -- DISTINCT makes MySQL materialise the list and index it.
+      -- DISTINCT makes MySQL materialize and index the list.
       SELECT DISTINCT leased.seq
       FROM JSON_TABLE(p_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
     ),
@@ -54,7 +56,7 @@ BEGIN
       ORDER BY front.next_at, front.seq
       LIMIT p_rows
     )
-    -- fit_claim() sorts by the number of the run, so next_at takes its place.
+    -- fit_claim() sorts by run number, so derive that number from next_at.
     SELECT IF(MAX(has_key), NULL, JSON_ARRAYAGG(JSON_ARRAY(seq, TIMESTAMPDIFF(MICROSECOND, v_now, next_at), bytes, 0, 1)))
     INTO p_candidates
     FROM available;

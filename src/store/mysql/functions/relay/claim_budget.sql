@@ -1,11 +1,13 @@
--- Works out how many events a claim may take from one queue, and how many of them may be retries. The claim has room for p_rows,
--- and claim.sql describes p_limits. "maxRows" applies only if p_is_ordinary, which is false for probes and suspects.
+-- Calculates how many events a claim can take from one destination, and how many of them can be
+-- retries. p_rows is the claim's remaining capacity. For p_limits, see claim.sql. The maxRows limit
+-- applies only if p_is_ordinary is true, which excludes probes and suspects.
 --
--- "maxPerSecond" is a token bucket that all relays share. Each claimed event moves rate_used_until on by its share of a second,
--- and a claim may move it up to c_rate_advance_ms into the future, so that none of the rate is lost between two claims.
+-- maxPerSecond is a token bucket shared by all relays. Each claimed event advances rate_used_until
+-- by 1 / maxPerSecond seconds. A claim can take events until that time is more than
+-- c_rate_advance_ms in the future, so capacity isn't wasted between claims.
 --
--- Call it under the destination lock. p_used_ahead_us is how far rate_used_until is in the future, and p_from is the queue's
--- low-water mark.
+-- p_used_ahead_us is how far rate_used_until is in the future, and p_from is the queue's floor. The
+-- caller must hold the destination lock.
 CREATE PROCEDURE outbox.claim_budget(
   p_destination VARCHAR(255),
   p_from DATETIME(3),
@@ -30,7 +32,8 @@ BEGIN
   IF v_max_per_second IS NOT NULL THEN
     SET p_max_rows = LEAST(p_max_rows, 1 + FLOOR(v_max_per_second * (c_rate_advance_ms * 1000 - p_used_ahead_us) / 1000000));
 
-    -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
+    -- While first attempts are due, limit retries to a share of the rate. Random rounding preserves
+    -- that share on average, even if each claim takes only one event.
     SELECT IF(
       first_due_at(p_destination, 0, p_from) IS NULL,
       p_max_retries,

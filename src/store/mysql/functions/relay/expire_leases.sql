@@ -1,13 +1,14 @@
--- Deletes the expired leases of p_destinations, a JSON array of names. An event that such a lease still holds may have crashed
--- its relay, so it becomes a suspect. The caller is claim(), which holds the destination locks.
+-- Deletes the expired leases for p_destinations, a JSON array of names. Any event that's still in
+-- an expired lease might have crashed its relay, so it becomes a suspect. The caller, claim(),
+-- holds the destination locks.
 --
--- Rows are read first and then changed by primary key. A statement that searches and changes would lock gaps, and the leases of
--- other destinations.
+-- Rows are read first and then changed by primary key. Searching in the UPDATE or DELETE would lock
+-- gaps and other destinations' leases.
 CREATE PROCEDURE outbox.expire_leases(p_destinations JSON)
 MODIFIES SQL DATA
 BEGIN
-  -- After one or two crashes a suspect is not delayed, because most such events are innocent. After three it waits a minute, and
-  -- then twice as long each time, up to an hour.
+  -- Most suspects are harmless, so the first two crashes don't delay an event. The delay is one
+  -- minute after the third crash and doubles with each further crash, up to this limit.
   DECLARE c_max_delay_minutes INT DEFAULT 60;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -43,7 +44,7 @@ BEGIN
       AND queued.destination = lease.destination
     WHERE lease.until <= v_now
       AND lease.destination MEMBER OF (p_destinations)
-      -- No event is blamed if the database itself was down.
+      -- Don't count a crash if the database restarted after the lease was taken.
       AND lease.taken_at > v_server_started_at;
 
     UPDATE JSON_TABLE(v_suspects, '$[*]' COLUMNS (
@@ -56,7 +57,7 @@ BEGIN
       ON queued.seq = suspect.seq
       AND queued.destination = suspect.destination
     SET queued.crashes = suspect.crashes,
-        -- A parked event stays parked.
+        -- Leave parked events parked.
         queued.next_at = IF(queued.next_at IS NULL, NULL, v_now + INTERVAL suspect.delay_seconds SECOND);
 
     DELETE lease

@@ -1,6 +1,8 @@
--- Returns the earliest next_at among the due events of this priority that are no suspects, or NULL if there is none. The search
--- starts at the low-water mark p_floor, unless that is NULL. has_due_events.sql explains why this is a function, and
--- lease_events.sql explains the hints.
+-- Returns the earliest next_at among the due events with the specified priority, ignoring suspects,
+-- or NULL if there are none. If p_floor isn't NULL, the search starts there.
+--
+-- For why this is a function, see has_due_events.sql. For the optimizer hints, see
+-- lease_events.sql.
 CREATE FUNCTION outbox.first_due_at(p_destination VARCHAR(255), p_priority INT, p_floor DATETIME(3))
 RETURNS DATETIME(3)
 READS SQL DATA
@@ -9,7 +11,7 @@ BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_first DATETIME(3);
 
-  -- MIN() would ignore the end of the range, and read on through the dead records behind it.
+  -- Avoid MIN(), which would ignore the end of the range and keep reading dead records beyond it.
   SELECT (
     SELECT /*+ NO_ICP(queued) */ queued.next_at
     FROM queue queued FORCE INDEX (queue_priority)
@@ -17,7 +19,7 @@ BEGIN
       AND queued.suspect = FALSE
       AND queued.priority = p_priority
       AND queued.next_at BETWEEN v_from AND v_now
-      AND queued.bytes >= 0 -- lease_events.sql explains this condition.
+      AND queued.bytes >= 0 -- Always true. See the hints in lease_events.sql.
     ORDER BY queued.next_at
     LIMIT 1
   )

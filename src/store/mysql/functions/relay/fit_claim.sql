@@ -1,7 +1,9 @@
--- Cuts a list of candidates to what one claim may hold. p_taken is a JSON array of their seq, or NULL if none is left.
+-- Trims a list of candidate events to fit in one claim. Sets p_taken to a JSON array of their seq
+-- values, or to NULL if no events remain.
 --
--- p_candidates is a JSON array of [seq, run, bytes, crashes, ready]. Runs with lower numbers come first. A run ends before its
--- first event that is not ready, and only events below p_horizon are taken.
+-- p_candidates is a JSON array of [seq, run, bytes, crashes, ready]. Runs with lower numbers are
+-- taken first. To preserve order, each run stops before its first event that isn't ready, and only
+-- events with a seq below p_horizon are taken.
 CREATE PROCEDURE outbox.fit_claim(
   p_candidates JSON,
   p_max_bytes INT,
@@ -16,7 +18,7 @@ BEGIN
 
   DECLARE v_all_fit BOOLEAN;
 
-  -- Usually all fit, which saves the two sorts below.
+  -- Usually all candidates fit, so check that first to avoid the two sorts below.
   SELECT JSON_ARRAYAGG(seq), SUM(bytes), MIN(is_ready AND crashes = 0 AND seq < p_horizon) AND SUM(bytes) <= p_max_bytes
   INTO p_taken, p_taken_bytes, v_all_fit
   FROM JSON_TABLE(p_candidates, '$[*]' COLUMNS (
@@ -51,7 +53,8 @@ BEGIN
     FROM totals
     WHERE run_is_unbroken
       AND seq < p_horizon
-      AND (total_rows = 1 OR total_bytes <= p_max_bytes) -- The first event goes whatever its size.
+      -- Always take the first event, regardless of its size.
+      AND (total_rows = 1 OR total_bytes <= p_max_bytes)
       AND total_rows <= CASE
         WHEN (p_is_probe AND most_crashes > 0) OR most_crashes > 1 THEN 1
         WHEN most_crashes = 1 THEN c_max_suspects

@@ -1,7 +1,9 @@
--- Tells whether a queue has a due event among its suspects, or among its other events. p_floor is its low-water mark, or NULL.
+-- Returns whether a destination has a due suspect or, if p_suspects is false, any other due event.
+-- p_floor is the queue's floor, or NULL if it doesn't have one.
 --
--- As a correlated subquery, this search could use only the first two columns of the index, and would read past every parked,
--- failed and scheduled event of the queue. In a function the arguments are constants, so MySQL seeks to the due events.
+-- As a correlated subquery, this search could use only the first two columns of the index, so it
+-- would read past every parked, failed and scheduled event. In a function, the arguments are
+-- constants, so MySQL seeks directly to the due events.
 CREATE FUNCTION outbox.has_due_events(p_destination VARCHAR(255), p_suspects BOOLEAN, p_floor DATETIME(3))
 RETURNS BOOLEAN
 READS SQL DATA
@@ -10,18 +12,18 @@ BEGIN
   DECLARE v_found BOOLEAN;
 
   IF p_suspects OR p_floor IS NULL THEN
-    -- lease_events.sql explains the hints.
+    -- For the optimizer hints, see lease_events.sql.
     SELECT EXISTS (
       SELECT /*+ NO_ICP(queued) */ 1
       FROM queue queued FORCE INDEX (queue_next)
       WHERE queued.destination = p_destination
         AND queued.suspect = p_suspects
         AND queued.next_at <= v_now
-        AND queued.bytes >= 0 -- lease_events.sql explains this condition.
+        AND queued.bytes >= 0 -- Always true. See the hints in lease_events.sql.
     )
     INTO v_found;
   ELSE
-    -- The low-water mark holds only for first attempts.
+    -- The floor applies only to first attempts.
     SELECT first_due_at(p_destination, 0, p_floor) IS NOT NULL
       OR first_due_at(p_destination, 1, NULL) IS NOT NULL
       OR first_due_at(p_destination, -1, NULL) IS NOT NULL

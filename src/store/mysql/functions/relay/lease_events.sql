@@ -1,28 +1,40 @@
--- Leases the next events of one queue, and subtracts them from p_rows_left and p_bytes_left. Call it under the destination lock.
--- claim.sql describes p_limits.
+-- Selects the next events for one destination, records them in a lease and subtracts them from
+-- p_rows_left and p_bytes_left. The caller, claim(), holds the destination lock.
 --
--- Order: a key is claimed only from its first event, the head, together with a run of the events behind it. A due event whose
--- head cannot be claimed is parked (next_at is NULL) until the event before it has left. A blocked key therefore costs later
--- claims nothing.
+-- Terms:
+--   head        The oldest queued event for an ordering key. A key is always claimed from its head.
+--   run         A head and the consecutive events that follow it with the same key.
+--   priority    1 if an operator retried the pending event, -1 if the event was rejected or failed
+--               twice, and otherwise 0. Events with priority 0 count as first attempts.
+--   front       The first attempts that have been due the longest.
+--   preferred   Events that go ahead of the front, such as retries and probes.
+--   parked      Hidden from scans for due events (next_at is NULL) until the preceding event with
+--               the same key leaves the queue. Events are parked if their head can't be claimed, so
+--               a blocked key doesn't slow down later claims.
+--   floor       A low-water mark that lets scans skip dead rows while an old snapshot is held. See
+--               the floors folder. Without a floor, v_epoch from key_floor_epoch() is NULL.
 --
--- Rounds: if the front of the queue holds only such events, the claim parks them and looks again, at most four times in all.
--- The last round also looks for heads among the newest events, which therefore need not wait until a long backlog is parked.
--- p_may_park is the claim's allowance of events to park. Once it is used up, a queue gets two rounds and parks only c_min_parked.
--- p_is_unfinished is true if nothing was leased, but the next claim will reach due events that this one has not examined.
+-- Parameters (see claim.sql for the others):
+--   p_max_crashes     If positive, leases only suspects with up to this many crashes. To isolate a
+--                     poison event, suspects go in small groups after one crash and alone after
+--                     two.
+--   p_may_park        The claim's parking budget, in events.
+--   p_is_unfinished   Set to true if nothing was leased but the next claim will reach due events
+--                     that this claim didn't examine. Set only if p_limits requests it.
 --
--- Priority: queue.priority is 1 if an operator has retried a pending event, and -1 if the event was rejected or has failed twice.
--- All other events have 0, and count as first attempts. Only those make up the front of the queue.
+-- If the front contains only blocked keys, this procedure parks their events and searches again,
+-- for up to four rounds in total. The last round can also search the newest events so that other
+-- keys don't have to wait until a long backlog is parked. After the parking budget is used up, each
+-- destination gets two rounds and parks at most c_min_parked events.
 --
--- Poison events: if p_max_crashes is above 0, only suspects with at most that many crashes are taken. They come in small groups
--- after one crash and alone after two, which isolates the event that causes the crashes.
---
--- Held snapshots: while an old snapshot keeps dead rows, scans start at the low-water marks of the folder floors/.
--- v_epoch, from key_floor_epoch(), is NULL at all other times.
---
--- Hints: a queue's statistics are always stale, so each read of it names its index. If they say that it is empty, MySQL would
--- scan all of an index that answers a search alone, so such a search also tests bytes >= 0, which is always true. With index
--- condition pushdown, InnoDB would miss the end of a range among dead records, so NO_ICP turns it off. ORDER BY lists all columns
--- of queue_key, because MySQL would otherwise read and sort all events of the key.
+-- Optimizer hints used in queue searches:
+--   FORCE INDEX   The queue's statistics are usually stale, so every read specifies its index.
+--   bytes >= 0    Always true, but it prevents an index from covering the query. If the statistics
+--                 show an empty queue, MySQL would scan the whole covering index.
+--   NO_ICP        With index condition pushdown, InnoDB would miss the end of a range among dead
+--                 records.
+--   ORDER BY      Lists all columns of the queue_key index. Otherwise, MySQL would read and sort
+--                 every event for the key.
 CREATE PROCEDURE outbox.lease_events(
   p_token CHAR(36),
   p_relay VARCHAR(255),
@@ -37,12 +49,12 @@ CREATE PROCEDURE outbox.lease_events(
 )
 MODIFIES SQL DATA
 taking: BEGIN
-  -- These bound the time for which blocked keys can keep the destination locked.
+  -- These limits bound how long blocked keys can keep the destination locked.
   DECLARE c_max_rounds INT DEFAULT 4;
   DECLARE c_min_parked INT DEFAULT 200;
   DECLARE c_max_parked INT DEFAULT 2000;
   DECLARE c_newest_window INT DEFAULT 1000;
-  -- The newest end of a queue also holds events that are not the heads of their keys.
+  -- Extra rows to scan for newestFirst, because some of the newest events aren't heads.
   DECLARE c_newest_margin INT DEFAULT 100;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -71,7 +83,7 @@ taking: BEGIN
   FROM destinations
   WHERE name = p_destination;
 
-  -- Step 1: find out how many events the claim may take.
+  -- Step 1: Calculate how many events can be leased.
   CALL claim_budget(
     p_destination, v_from, TIMESTAMPDIFF(MICROSECOND, v_now, v_rate_from), p_rows_left, p_limits,
     NOT v_is_probe AND NOT v_suspects, v_rows, v_retries
@@ -87,8 +99,8 @@ taking: BEGIN
   CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
   WHERE lease.destination = p_destination;
 
-  -- Step 2: choose the preferred events, which go before the front of the queue. A relay asks for the newest events if its
-  -- requests for the oldest keep failing.
+  -- Step 2: Select the preferred events. A relay asks for the newest events when its requests for
+  -- the oldest events keep failing.
   IF NOT v_suspects THEN
     CALL choose_retries_and_probes(p_destination, v_rows, v_retries, v_in_flight, v_preferred);
 
@@ -99,11 +111,12 @@ taking: BEGIN
       );
     END IF;
 
-    -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
+    -- Allow probes to exceed the rate limit. Only this relay is sending, and it paces them itself.
     SET v_rows = LEAST(p_rows_left, GREATEST(v_rows, JSON_LENGTH(v_preferred)));
   END IF;
 
-  -- Step 3: fill the claim from the front of the queue. Events without ordering keys have a faster way.
+  -- Step 3: Fill the claim from the front. Try the fast path for events without ordering keys
+  -- first.
   CALL reroute_horizon(p_destination, v_horizon);
 
   IF NOT v_suspects AND NOT v_is_probe AND JSON_LENGTH(v_preferred) = 0 THEN
@@ -143,8 +156,9 @@ taking: BEGIN
         LEAVE rounds;
       END IF;
 
-      -- Parking costs a write for each event, so it is usually limited to the blocked keys. If a second round has found nothing,
-      -- or the next may be the last, the followers of all keys are parked, which leaves only heads at the front.
+      -- Parking costs one write per event, so normally park only the blocked keys. If a second
+      -- round found nothing, or the next round might be the last, park the events behind every head
+      -- so that more heads reach the front.
       SET v_to_park = LEAST(c_max_parked, GREATEST(c_min_parked, p_may_park));
       CALL park_events(
         p_destination, p_max_crashes, v_from, v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0),
@@ -159,7 +173,7 @@ taking: BEGIN
     END IF;
   END IF;
 
-  -- Step 4: lease the events, and record the share of the rate that they use.
+  -- Step 4: Create the lease and count its events toward the rate limit.
   IF v_taken IS NOT NULL THEN
     INSERT INTO leases (destination, token, relay, taken_at, until, events)
     VALUES (p_destination, p_token, p_relay, v_now, v_lease_until, v_taken);
@@ -179,7 +193,8 @@ taking: BEGIN
     SET p_rows_left = p_rows_left - JSON_LENGTH(v_taken);
     SET p_bytes_left = p_bytes_left - v_taken_bytes;
   ELSEIF JSON_CONTAINS(p_limits, '{"wantsUnfinished": true}') THEN
-    -- If the last search for followers of all keys found fewer than it could park, the blocked events were written since.
+    -- If parking stopped short of its limit, any remaining blocked events were written later, so
+    -- they don't make the search unfinished.
     IF v_blocked_keys IS NOT NULL AND v_parked = v_to_park THEN
       SET p_is_unfinished = TRUE;
     ELSEIF NOT v_suspects AND JSON_LENGTH(v_preferred) = 0 THEN

@@ -1,5 +1,5 @@
--- Takes the lock of every destination, and sets p_names to a JSON array of their names. It reads before it locks, so it is only
--- for a caller under READ COMMITTED.
+-- Locks every destination and sets p_names to a JSON array of their names. The caller must use READ
+-- COMMITTED because this procedure reads before it locks.
 CREATE PROCEDURE outbox.lock_all_destinations(OUT p_names JSON)
 MODIFIES SQL DATA
 BEGIN

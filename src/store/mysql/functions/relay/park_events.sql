@@ -1,8 +1,11 @@
--- Parks up to p_count events that are not the heads of their keys, so that later scans do not see them. It parks only events of
--- p_keys, a JSON array, unless that is NULL. Only the front of the queue is searched, from p_from on. Otherwise a blocked key
--- with few events would cost a scan of the whole backlog.
+-- Parks up to p_count events that aren't heads, which hides them from later scans. If p_keys isn't
+-- NULL, only events with a key in that JSON array are parked.
 --
--- Call it under the destination lock. lease_events.sql explains the other parameters, and the hints.
+-- The search is limited to the front of the queue, starting at p_from. Otherwise, a blocked key
+-- with few events would cause a scan of the whole backlog.
+--
+-- The caller must hold the destination lock. For the other parameters and the optimizer hints, see
+-- lease_events.sql.
 CREATE PROCEDURE outbox.park_events(
   p_destination VARCHAR(255),
   p_max_crashes INT,
@@ -20,7 +23,8 @@ BEGIN
   DECLARE v_front_rows INT DEFAULT p_scan_rows + p_count;
   DECLARE v_followers JSON;
 
-  -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
+  -- Read first, then update by primary key. Searching in the UPDATE would lock gaps and wait for
+  -- writers.
   WITH front AS (
     (
       SELECT /*+ NO_ICP(queued) */ queued.seq, queued.ordering_key
@@ -56,7 +60,7 @@ BEGIN
       AND front.ordering_key IS NOT NULL
   ),
   heads AS (
-    -- DISTINCT makes MySQL materialise the list and index it.
+    -- DISTINCT makes MySQL materialize and index the list.
     SELECT DISTINCT
       blocked.ordering_key,
       CAST(IF(

@@ -1,4 +1,5 @@
--- Records the heartbeat of a relay or cleanup pass. It is called when the pass begins (p_totals is NULL) and when it ends.
+-- Records the heartbeat for a relay or cleanup run. Each run calls this function at the start, with
+-- p_totals set to NULL, and again when it finishes.
 CREATE FUNCTION outbox.record_pass(p_id VARCHAR(255), p_kind VARCHAR(20), p_version VARCHAR(255), p_totals LONGTEXT)
 RETURNS INT
 MODIFIES SQL DATA
@@ -8,7 +9,8 @@ BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_expired JSON;
 
-  -- A DELETE with this search would lock gaps, in which concurrent passes insert. So read first, and delete by primary key.
+  -- Read first, then delete by primary key. Searching in the DELETE would lock gaps that concurrent
+  -- runs insert into.
   SELECT JSON_ARRAYAGG(pass.id)
   INTO v_expired
   FROM passes pass

@@ -1,9 +1,10 @@
--- Raises p_reason as an error, or returns FALSE if it is NULL. A SELECT has no other way to raise an error of its own.
+-- Raises an error with p_reason as its message, or returns FALSE if p_reason is NULL. This lets a
+-- SELECT statement raise a custom error.
 CREATE FUNCTION outbox.refuse(p_reason TEXT)
 RETURNS BOOLEAN
 NO SQL
 BEGIN
-  -- MySQL allows no longer message.
+  -- MySQL limits error messages to 128 characters.
   DECLARE v_message VARCHAR(128) DEFAULT LEFT(p_reason, 128);
 
   IF v_message IS NOT NULL THEN

@@ -1,8 +1,9 @@
--- Settles one report of settle(), and appends to p_results what settle() returns for it. Call it under the destination lock.
+-- Processes one report for settle() and appends its results to p_results. The caller must hold the
+-- destination lock.
 --
--- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say. Statements that lock
--- look up only rows that exist, by primary key: a scan, or a lookup of an absent row, would lock gaps in which services
--- insert.
+-- STRAIGHT_JOIN and FORCE INDEX force one lookup per event, regardless of statistics. Locking
+-- statements access only existing rows, by primary key. A scan or a lookup of a missing row would
+-- lock gaps that writers insert into.
 CREATE PROCEDURE outbox.settle_report(p_report JSON, INOUT p_results JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -15,16 +16,16 @@ BEGIN
   DECLARE v_failed_first_attempts, v_failed_retries INT DEFAULT 0;
   DECLARE v_mode VARCHAR(20);
 
-  -- The aggregates return NULL if the lease is gone.
+  -- Use aggregates so that a missing lease sets these variables to NULL.
   SELECT MAX(lease.taken_at), MAX(lease.until), JSON_EXTRACT(JSON_ARRAYAGG(lease.events), '$[0]')
   INTO v_taken_at, v_lease_until, v_leased
   FROM leases lease
   WHERE lease.destination = v_destination
     AND lease.token = v_token;
 
-  -- Find the reported events that the lease still holds.
+  -- Find the reported events that are still in the lease.
   WITH leased AS (
-    -- DISTINCT makes MySQL materialise the list and index it.
+    -- DISTINCT makes MySQL materialize and index the list.
     SELECT DISTINCT item.seq
     FROM JSON_TABLE(v_leased, '$[*]' COLUMNS (seq BIGINT PATH '$')) item
   )
@@ -53,7 +54,8 @@ BEGIN
     SELECT
       queued.event_id,
       queued.destination,
-      v_now + INTERVAL delivery.position MICROSECOND, -- Distinct times let a replay keep the order.
+      -- Use distinct timestamps so that a replay can preserve the order within a key.
+      v_now + INTERVAL delivery.position MICROSECOND,
       'delivered',
       queued.tries + 1,
       queued.replay_id,
@@ -64,7 +66,7 @@ BEGIN
       queued.event_type,
       queued.ordering_key
     FROM (
-      -- The rows are numbered before the join, while they are narrow.
+      -- Number the rows before the join, while they're small and cheap to sort.
       SELECT outcome.seq, outcome.message_id, ROW_NUMBER() OVER (ORDER BY outcome.seq) AS position
       FROM JSON_TABLE(v_outcomes, '$[*]' COLUMNS (
         seq BIGINT PATH '$[0]',
@@ -88,7 +90,8 @@ BEGIN
   END IF;
 
   IF JSON_LENGTH(v_settled) > v_delivered_count THEN
-    -- An event becomes a retry, unless this was its first attempt and another event may have failed the request.
+    -- Collect the rejected events. Their priority drops to -1, unless this was the first attempt
+    -- and another event might have caused the request to fail.
     SELECT
       JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome, IF(reported.rejected OR queued.tries > 0, -1, 0))),
       COUNT(IF(reported.is_retried AND queued.priority >= 0, 1, NULL)),
@@ -108,14 +111,14 @@ BEGIN
       AND queued.seq MEMBER OF (v_settled);
   END IF;
 
-  -- This comes first, while the rejected events still have their old priority and next_at.
+  -- Update the circuit breaker before the rejected events' priority and next_at change.
   CALL update_circuit(
     v_destination, v_taken_at, v_lease_until, JSON_LENGTH(v_leased), JSON_EXTRACT(p_report, '$.pause'),
     COALESCE(JSON_LENGTH(v_settled), 0), v_delivered_count, v_delivered_retries, v_failed_first_attempts, v_failed_retries, v_mode
   );
   SET p_results = JSON_ARRAY_APPEND(p_results, '$', JSON_OBJECT('destination', v_destination, 'id', CONCAT('mode ', v_mode)));
 
-  -- A rejected event is retried after its delay. Without a delay it has failed.
+  -- Schedule a retry for each rejected event, or mark it as failed if it has no delay.
   IF v_rejections IS NOT NULL THEN
     UPDATE JSON_TABLE(v_rejections, '$[*]' COLUMNS (
       seq BIGINT PATH '$[0]',
@@ -130,9 +133,9 @@ BEGIN
       AND queued.destination = v_destination
     SET queued.next_at = v_now + INTERVAL rejection.delay_ms * 1000 MICROSECOND,
         queued.failed_at = IF(rejection.delay_ms IS NULL, v_now, NULL),
-        -- If the route skips failed events, the key continues without this one.
+        -- If the route skips failed events, clear the key so that later events can continue.
         queued.ordering_key = IF(rejection.delay_ms IS NULL AND queued.skips, NULL, queued.ordering_key),
-        -- A failure raises an alarm even if the delay was acknowledged.
+        -- Reset the acknowledgment when an event fails so that the failure triggers an alarm.
         queued.acknowledged = queued.acknowledged AND rejection.delay_ms IS NOT NULL,
         queued.attempts = queued.attempts + COALESCE(rejection.charge, 0),
         queued.priority = rejection.priority,
@@ -180,7 +183,8 @@ BEGIN
     CALL wake(v_keys);
   END IF;
 
-  -- The lease has expired. Its events are lost, except for deliveries that an earlier attempt of this call recorded.
+  -- If the lease was lost, return its events, except for deliveries that an earlier attempt of this
+  -- call recorded.
   IF v_lease_until IS NULL THEN
     SELECT JSON_MERGE_PRESERVE(
       p_results,
@@ -191,7 +195,7 @@ BEGIN
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
       message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.messageId'
     )) reported
-    -- NOT EXISTS could become an antijoin that reads all receipts.
+    -- Avoid NOT EXISTS, which could become an antijoin that reads all receipts.
     WHERE 0 = (
       SELECT COUNT(*)
       FROM receipts receipt FORCE INDEX (PRIMARY)

@@ -1,7 +1,9 @@
--- Gives p_holder one of the slots 1 to p_slots of a kind for p_hold_ms, and returns false if others hold them all.
+-- Acquires one of p_slots concurrency slots for p_holder and holds it for p_hold_ms. Each p_kind
+-- has separate slots. Returns false if other holders occupy all of them.
 --
--- A holder keeps its slot, so a retry takes no second one, and a hold of 0 ms releases it. A slot that was reserved under the
--- name p_reservation passes to p_holder. If Lambda delivers an invocation twice, the second needs a slot of its own.
+-- A holder reuses its existing slot, so the call is safe to repeat. To release a slot, specify 0
+-- for p_hold_ms. A slot reserved under the name p_reservation is transferred to p_holder. If Lambda
+-- delivers an invocation twice, the duplicate has to acquire a separate slot.
 CREATE FUNCTION outbox.take_slot(
   p_kind VARCHAR(20),
   p_holder VARCHAR(255),
@@ -15,7 +17,8 @@ BEGIN
   DECLARE v_until DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL p_hold_ms * 1000 MICROSECOND;
   DECLARE v_number INT;
 
-  -- Callers take turns by locking the first slot. Nothing is read before, so the snapshot begins after the wait.
+  -- Lock the first slot to serialize callers. Do this before any read so that the snapshot starts
+  -- after the wait.
   INSERT INTO slots (kind, number, holder, started, held_until)
   VALUES (p_kind, 1, '', FALSE, '1970-01-01')
   ON DUPLICATE KEY UPDATE started = started;

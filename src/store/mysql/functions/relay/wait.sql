@@ -1,14 +1,18 @@
--- Waits until an event is due in one of p_destinations (a JSON array of names) or needs a route, for at most p_wait_ms.
--- A relay calls it before it claims. claim() cannot wait itself, because a function has only one snapshot.
+-- Waits up to p_wait_ms until an event is due at one of p_destinations, a JSON array of names, or
+-- until an unrouted event needs routing.
+--
+-- The relay calls this procedure before it claims. claim() can't poll because a function has a
+-- single snapshot.
 CREATE PROCEDURE outbox.wait(p_destinations LONGTEXT, p_wait_ms INT)
 MODIFIES SQL DATA
 BEGIN
-  -- Polls are frequent for a second after a delivery, when more events are likely. An idle outbox is polled less often.
+  -- Poll more often if there was a delivery in the last second, because more events are likely.
   DECLARE c_busy_poll_seconds DECIMAL(4, 3) DEFAULT 0.008;
   DECLARE c_idle_poll_seconds DECIMAL(4, 3) DEFAULT 0.025;
   DECLARE c_unrouted VARCHAR(255) DEFAULT '';
 
-  -- In the session's time zone, the end of daylight saving time would add an hour to the wait.
+  -- Use UTC. In the session's time zone, the end of daylight saving time could add an hour to the
+  -- wait.
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_deadline DATETIME(3) DEFAULT v_now + INTERVAL p_wait_ms * 1000 MICROSECOND;
   DECLARE v_destinations JSON DEFAULT p_destinations;
@@ -20,7 +24,7 @@ BEGIN
   FROM destinations;
 
   REPEAT
-    -- Each poll needs a new snapshot.
+    -- Commit so that each poll gets a new snapshot.
     COMMIT AND NO CHAIN NO RELEASE;
 
     SELECT COUNT(*), UTC_TIMESTAMP(3)
@@ -29,7 +33,7 @@ BEGIN
     WHERE (destination.name = c_unrouted OR destination.name MEMBER OF (v_destinations))
       AND CASE
         WHEN circuit_state(destination.failures, destination.paused_until) = 'open' THEN FALSE
-        -- The claim renews the low-water mark, and finds the events below it.
+        -- Stop waiting so that the claim renews the floor and finds any events below it.
         WHEN destination.floors_set_at IS NOT NULL AND has_floor_expired(destination.floors_set_at) THEN TRUE
         WHEN has_due_events(destination.name, TRUE, NULL) THEN TRUE
         ELSE needs_claim(destination.name, destination.failures, destination.retries_paused_until, destination.floor_next_at)

@@ -1,8 +1,10 @@
--- Makes the first queued event of each of these keys claimable, if it is parked. The caller holds the destination locks.
--- p_keys is a JSON array of {"destination", "key"}. Elements without a key are ignored.
+-- Unparks the first queued event for each key, unless that event is marked as failed. p_keys is a
+-- JSON array of {"destination", "key"}, and elements without a key are ignored. The caller must
+-- hold the destination locks.
 --
--- An element may also have "from", the lowest seq of the key that the caller has changed. The search then starts there, and skips
--- the key's dead index records. If an earlier event is still queued, it was the head before, and so it is not parked.
+-- An element can also specify "from", the lowest seq that the caller changed for that key. The
+-- search starts there to skip the key's dead index records. This can't miss a parked head: if an
+-- earlier event is still queued, it was already the head, so it isn't parked.
 CREATE PROCEDURE outbox.wake(p_keys JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -21,7 +23,7 @@ BEGIN
   heads AS (
     SELECT changed.destination, first_event.seq
     FROM changed
-    -- lease_events.sql explains the index hint and the ORDER BY.
+    -- For the index hint and the ORDER BY, see lease_events.sql.
     CROSS JOIN LATERAL (
       SELECT queued.seq
       FROM queue queued FORCE INDEX (queue_key)
@@ -50,7 +52,7 @@ BEGIN
     AND head.failed_at IS NULL;
 
   IF v_parked_heads IS NOT NULL THEN
-    -- An UPDATE with the search above would lock gaps and wait for writers. This one uses the primary key.
+    -- Update by primary key. Searching in the UPDATE would lock gaps and wait for writers.
     UPDATE JSON_TABLE(v_parked_heads, '$[*]' COLUMNS (
       seq BIGINT PATH '$.seq',
       destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
@@ -60,7 +62,8 @@ BEGIN
       AND queued.destination = head.destination
     SET queued.next_at = queued.due_at;
 
-    -- Below the low-water mark, each run of a busy key would wait for a renewal.
+    -- Lower the floor to include the unparked events. Otherwise, each run for a busy key would be
+    -- hidden until the floor is renewed.
     UPDATE (
       SELECT head.destination, MIN(head.due_at) AS due_at
       FROM JSON_TABLE(v_parked_heads, '$[*]' COLUMNS (
