@@ -1,10 +1,13 @@
--- Stores the destinations and routes of a deployment, in a transaction of its own.
+-- Stores a deployment's destinations and routes. This procedure starts and commits its own
+-- transaction.
 --
--- p_destinations is a JSON array of {"name", "target"}. p_routes is a JSON array of {"eventType", "to", "skips"}, in which
--- "eventType" is a LIKE pattern and "to" is an array of names. The first route that matches an event's type applies.
+-- p_destinations is a JSON array of {"name", "target"}. p_routes is a JSON array of {"eventType",
+-- "to", "skips"}, where "eventType" is a LIKE pattern and "to" is an array of destination names. An
+-- event uses the first route that matches its type.
 --
--- An open SERIALIZABLE writer holds shared locks on the routes. While this procedure waits for them, relays and other such
--- writers wait behind it. So it polls for 5 seconds, waits for one more, and fails with error 1205, which the caller retries.
+-- An open SERIALIZABLE write transaction holds shared locks on the routes. Waiting for those locks
+-- would block relays and other SERIALIZABLE writers, so this procedure polls for 5 seconds instead.
+-- After that, it waits for one more second and fails with error 1205, which the caller retries.
 CREATE PROCEDURE outbox.configure(p_destinations LONGTEXT, p_routes LONGTEXT)
 MODIFIES SQL DATA
 BEGIN
@@ -23,7 +26,7 @@ BEGIN
     RESIGNAL;
   END;
 
-  -- Objects with the same members are equal, whatever order the rows come in.
+  -- Collect the routes in a JSON object so that the comparison below doesn't depend on row order.
   SELECT JSON_OBJECTAGG(CONCAT(place, ' ', destination), JSON_ARRAY(place, event_type, destination, skips))
   INTO v_wanted
   FROM JSON_TABLE(p_routes, '$[*]' COLUMNS (
@@ -36,7 +39,8 @@ BEGIN
   REPEAT
     START TRANSACTION;
 
-    -- This takes all destination locks. Without them, a concurrent reroute() would miss the new routes.
+    -- This UPDATE also locks every destination. Otherwise, a concurrent reroute() would miss the
+    -- new routes.
     UPDATE destinations FORCE INDEX (PRIMARY)
     SET configured = FALSE;
 

@@ -1,9 +1,12 @@
--- Moves one batch of unrouted events to where the routes say now. They keep their order (seq) and their age (due_at). An event
--- that still has no route is parked until the next configure(), so it is examined once. reroute_horizon() keeps newer events
--- from overtaking those of later batches. The caller is claim(), which holds the lock of the queue of unrouted events.
+-- Moves one batch of unrouted events to the destinations that the current routes specify. The
+-- events keep their order (seq) and age (due_at). If an event still has no route, it's parked until
+-- the next configure() so that it's examined only once. reroute_horizon() prevents newer events
+-- from overtaking the events in later batches.
 --
--- Rows are read first and then changed by primary key. A statement that searches and changes would lock gaps, and wait for
--- writers.
+-- Rows are read first and then changed by primary key. Searching in a statement that changes rows
+-- would lock gaps and wait for writers.
+--
+-- The caller, claim(), holds the destination lock for the unrouted queue.
 CREATE PROCEDURE outbox.reroute()
 MODIFIES SQL DATA
 BEGIN
@@ -11,14 +14,15 @@ BEGIN
   DECLARE c_batch_size INT DEFAULT 5000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  -- The clock stands still from the start of the claim, which may have waited for its locks since. An event with an ordering key
-  -- is never scheduled, so it is due even if it was written or woken during that wait.
+  -- UTC_TIMESTAMP() is fixed at the start of the claim, which might have waited for locks since
+  -- then. Queued events with an ordering key are never scheduled, so treat them as due even if they
+  -- were written or unparked during that wait.
   DECLARE v_keyed_until DATETIME(3) DEFAULT v_now + INTERVAL 1 MINUTE;
   DECLARE v_batch, v_moves JSON;
 
   WITH batch AS (
     SELECT /*+ NO_ICP(queued) */ queued.seq, queued.event_type
-    FROM queue queued FORCE INDEX (queue_next) -- lease_events.sql explains the hints.
+    FROM queue queued FORCE INDEX (queue_next) -- For the hints, see lease_events.sql.
     WHERE queued.destination = c_unrouted
       AND queued.suspect = FALSE
       AND queued.next_at <= v_keyed_until
@@ -31,7 +35,8 @@ BEGIN
   FROM batch;
 
   IF v_batch IS NOT NULL THEN
-    -- This is the rule of the view destinations_of, which would miss an event whose row was deleted by hand.
+    -- Repeat the logic of the destinations_of view. The view itself would miss an event that was
+    -- manually deleted from the events table.
     SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', batch.seq, 'target', route.destination, 'skips', route.skips))
     INTO v_moves
     FROM JSON_TABLE(v_batch, '$[*]' COLUMNS (
@@ -66,10 +71,11 @@ BEGIN
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
       ON queued.seq = move.seq
       AND queued.destination = c_unrouted
-    -- The event may be in the target's queue already.
+    -- Skip events that are already in the target queue.
     ON DUPLICATE KEY UPDATE seq = queue.seq;
 
-    -- A replay knows by this receipt that it has taken the event, and that its discard is no longer its last outcome here.
+    -- Record a receipt so that this replay doesn't select the event again. The receipt also
+    -- supersedes an earlier discard as the event's latest outcome in this queue.
     INSERT INTO receipts (event_id, destination, at, outcome, attempts, replay_id, seq, event_type, ordering_key)
     SELECT DISTINCT
       queued.event_id,
@@ -93,7 +99,7 @@ BEGIN
       ON queued.seq = move.seq
       AND queued.destination = c_unrouted;
 
-    -- What is left of the batch has no route.
+    -- Park the rest of the batch, which still has no route.
     UPDATE JSON_TABLE(v_batch, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) batch
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
       ON queued.seq = batch.seq

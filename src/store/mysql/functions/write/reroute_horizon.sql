@@ -1,8 +1,12 @@
--- Finds the lowest seq among the keyed events that reroute() has yet to move into a destination's queue, or the largest BIGINT
--- if there is none. reroute() works in batches, so a claim leases only events below this horizon: a later one could overtake an
--- event of its ordering key that has not been moved yet. Call it under the destination lock, which keeps the routes unchanged.
+-- Sets p_horizon to the lowest seq among the keyed events that reroute() still has to move to a
+-- destination, or to the largest BIGINT if there are none. reroute() works in batches, so a claim
+-- leases only events below this horizon. A later event could overtake one with the same key that
+-- hasn't been moved yet.
 --
--- If there are too many events to read in every claim, the horizon is 0, so all destinations wait until fewer are left.
+-- If there are too many unrouted events to read in every claim, the horizon is 0. All destinations
+-- wait until fewer remain.
+--
+-- The caller must hold the destination lock, which prevents the routes from changing.
 CREATE PROCEDURE outbox.reroute_horizon(p_destination VARCHAR(255), OUT p_horizon BIGINT)
 READS SQL DATA
 BEGIN
@@ -10,18 +14,20 @@ BEGIN
   DECLARE c_too_many_events INT DEFAULT 1000000;
 
   DECLARE v_events BIGINT;
-  DECLARE v_keyed_until DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE; -- reroute.sql has the reason.
+  -- For the extra minute, see reroute.sql.
+  DECLARE v_keyed_until DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE;
 
   SELECT COUNT(*)
   INTO v_events
   FROM (
     SELECT /*+ NO_ICP(q) */ 1
-    -- This index skips the events that are known to have no route. lease_events.sql explains NO_ICP.
+    -- This index skips parked events, which are known to have no route. For NO_ICP, see
+    -- lease_events.sql.
     FROM queue q FORCE INDEX (queue_next)
     WHERE q.destination = ''
       AND q.suspect = FALSE
       AND q.next_at <= v_keyed_until
-      AND q.bytes >= 0 -- lease_events.sql explains this condition.
+      AND q.bytes >= 0 -- Always true. See the hints in lease_events.sql.
     LIMIT c_too_many_events
   ) counted;
 

@@ -1,4 +1,5 @@
--- Wakes p_max_rows unrouted events, or all if that is NULL, so that reroute() tries the routes again. Call it in a transaction.
+-- Unparks up to p_max_rows unrouted events so that reroute() checks their routes again. To unpark
+-- all of them, specify NULL. The caller must have started a transaction.
 CREATE PROCEDURE outbox.wake_unrouted(p_max_rows INT)
 MODIFIES SQL DATA
 BEGIN
@@ -9,8 +10,9 @@ BEGIN
 
   CALL lock_destinations(JSON_ARRAY(c_unrouted));
 
-  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
-  -- where later events of its key would overtake it.
+  -- Queued events with an ordering key are never scheduled, so also include any that aren't due
+  -- because the clock moved backward. If they waited here, later events with the same key would
+  -- overtake them at the destination.
   WITH parked AS (
     SELECT seq
     FROM queue FORCE INDEX (queue_next)
@@ -24,7 +26,7 @@ BEGIN
   INTO v_parked
   FROM parked;
 
-  -- Updating by primary key locks no gap.
+  -- Update by primary key to avoid gap locks.
   UPDATE JSON_TABLE(v_parked, '$[*]' COLUMNS (seq BIGINT PATH '$')) parked
   STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
     ON queued.seq = parked.seq
