@@ -1,5 +1,7 @@
--- Applies an operator's action to at most p_max_rows queued events, writes the audit log, and returns the number of events.
--- Each batch needs a new p_request. apply_action.sql describes the actions, and choose.sql the filter.
+-- Applies an operator's action to up to p_max_rows queued events, records it in the audit log and
+-- returns the number of affected events. Each batch requires a new p_request because repeating one
+-- returns the earlier result. For the actions, see apply_action.sql. For the filter, see
+-- choose.sql.
 CREATE OR REPLACE FUNCTION act(p_action text, p_filter text, p_max_rows integer, p_actor text, p_reason text, p_request uuid)
 RETURNS bigint
 LANGUAGE plpgsql
@@ -28,13 +30,13 @@ BEGIN
     RETURN 0;
   END IF;
 
-  -- reroute() changes the target's queue and low-water marks without the target's lock, and its claim may then wait for that
-  -- lock.
+  -- Also lock the unrouted queue to prevent a deadlock. reroute() changes the queue and floors for
+  -- the target without locking it, and the same claim might then wait for that lock.
   IF p_action = 'reroute' THEN
     v_locked := v_locked || c_unrouted;
   END IF;
 
-  -- A destination that a writer misspelled has no row to lock yet.
+  -- A destination that a writer misspelled has no row to lock yet, so create one.
   INSERT INTO destinations (name, configured)
   SELECT name, false
   FROM unnest(v_locked) AS name
@@ -47,7 +49,7 @@ BEGIN
   ORDER BY name
   FOR UPDATE;
 
-  -- The events are checked again, because they may have changed during the wait for the locks.
+  -- Check the events again because they might have changed while this call waited for the locks.
   WITH chosen AS (
     SELECT *, bool_and(destination = ANY (v_locked)) OVER (PARTITION BY ordering_key ORDER BY ordinality) AS is_key_locked
     FROM choose(p_action, CAST(CAST(p_filter AS jsonb) || jsonb_build_object('ids', v_ids) AS text), p_max_rows) WITH ORDINALITY
@@ -57,7 +59,8 @@ BEGIN
   INTO v_ids, v_destinations, v_keys
   FROM chosen
   WHERE destination = ANY (v_locked)
-    -- An event that has moved to another queue is left to the next call. The rest of its key must not reach the target before it.
+    -- If an event moved to another queue, the next call handles it. Later events with the same key
+    -- must not reach the target first.
     AND (p_action <> 'reroute' OR ordering_key IS NULL OR is_key_locked);
 
   IF v_ids IS NULL THEN
@@ -69,7 +72,8 @@ BEGIN
     p_actor,
     p_action,
     p_reason,
-    -- With a part, the ids are one batch of the operator's filter, and event_ids has them already.
+    -- If the filter has a part, its IDs are only one batch of the original filter. Omit them
+    -- because event_ids already records them.
     CASE
       WHEN CAST(p_filter AS json) -> 'part' IS NULL THEN CAST(p_filter AS json)
       ELSE CAST(CAST(p_filter AS jsonb) - 'ids' - 'part' AS json)

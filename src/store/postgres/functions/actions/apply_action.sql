@@ -1,16 +1,19 @@
--- Applies an operator's action to events of one queue. The caller is act(), which holds the destination locks.
+-- Applies an operator's action to events at one destination. The caller, act(), holds the
+-- destination locks.
 --
---   send          Makes the events due now, even if they wait for a retry, a schedule or a destination that was down.
---   redrive       Retries failed events at their old position.
---   release       Lets the keys of failed events continue without them.
---   reroute       Moves the events to the queue of p_target, at their old position.
+-- Actions:
+--   send          Makes the events due now, overriding any retry delay, schedule or backoff.
+--   redrive       Retries failed events at their original position in the queue.
+--   release       Clears the keys of failed events so that later events can continue.
+--   reroute       Moves the events to p_target, preserving their position.
 --   discard       Removes the events without delivering them.
---   acknowledge   Stops the events from raising alarms.
+--   acknowledge   Prevents the events from triggering alarms.
 CREATE OR REPLACE FUNCTION apply_action(p_action text, p_destination text, p_ids uuid[], p_target text, p_audit_id bigint)
 RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- Relays wait for this function, so it must use the primary key whatever the statistics say. See claim.sql.
+-- Relays wait for this function, so force primary key lookups regardless of statistics. For
+-- details, see claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 SET jit = off
@@ -43,14 +46,15 @@ BEGIN
 
   CASE p_action
   WHEN 'discard', 'reroute' THEN
-    -- Such a lease has expired. Its late settlement would otherwise apply to a replay of the event.
+    -- Remove the events from expired leases. Otherwise, a late settlement could apply to a replay
+    -- of the same event.
     UPDATE leases
     SET events = ARRAY(SELECT event_id FROM unnest(events) AS event_id WHERE event_id NOT IN (SELECT unnest(p_ids)))
     WHERE destination = p_destination
       AND until <= v_now
       AND events && p_ids;
 
-    -- The events may arrive below the low-water marks of their keys.
+    -- Delete the key floors at the target because the events might arrive below them.
     DELETE FROM key_floors
     WHERE p_action = 'reroute'
       AND destination = p_target
@@ -70,7 +74,7 @@ BEGIN
       replay_id, again, requeued
     FROM removed
     WHERE p_action = 'reroute'
-    -- The event may be in the target's queue already.
+    -- Skip events that are already in the target queue.
     ON CONFLICT DO NOTHING;
 
   WHEN 'acknowledge' THEN

@@ -1,12 +1,15 @@
--- Returns the number of events that a request has already changed, or null if it is not in the audit log.
--- A request whose response was lost is retried, and the two attempts can overlap. The second waits here for the first.
+-- Returns the number of events that a request already changed, or null if the request isn't in the
+-- audit log.
+--
+-- If a response is lost, the request is retried, and the two attempts can overlap. This function
+-- makes the second attempt wait for the first.
 CREATE OR REPLACE FUNCTION done_before(p_request uuid)
 RETURNS bigint
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-  -- This class of advisory locks is shared with claim().
+  -- The advisory lock class, which is shared with claim().
   c_request_locks CONSTANT integer := 1869968483;
 BEGIN
   PERFORM require_read_committed();

@@ -1,4 +1,5 @@
--- Records in the audit log that an operator read the payload of an event. A repeated p_request changes nothing.
+-- Records in the audit log that an operator read an event's payload. Repeating p_request has no
+-- effect.
 CREATE OR REPLACE FUNCTION open_payload(p_id uuid, p_actor text, p_request uuid)
 RETURNS void
 LANGUAGE sql

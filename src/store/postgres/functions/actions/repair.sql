@@ -1,7 +1,11 @@
--- Queues the events that are in no queue and have no receipt, because they were written while the trigger was disabled.
+-- Queues lost events, which aren't in any queue and have no receipt because they were written while
+-- the trigger was disabled. If p_request is null, it only counts them.
 --
--- One call examines the p_scan events after p_after, or the first ones if that is null. It returns the next p_after, which is
--- null after the last page, and the number of lost events. If p_request is null, it only counts them.
+-- Each call examines the next p_scan events after the ID p_after. For the first page, specify null.
+--
+-- Results:
+--   next_after   The p_after value for the next call, or null after the last page.
+--   lost         The number of lost events on this page.
 CREATE OR REPLACE FUNCTION repair(p_after uuid, p_scan integer, p_actor text, p_reason text, p_request uuid)
 RETURNS TABLE (next_after text, lost bigint)
 LANGUAGE plpgsql
@@ -15,7 +19,8 @@ DECLARE
   v_page           uuid[];
   v_lost           uuid[];
 BEGIN
-  -- Repairs take turns. Otherwise one could queue an event that another has queued and a relay has delivered since.
+  -- Serialize repairs. Otherwise, this call could queue an event that another repair just queued
+  -- and a relay already delivered.
   PERFORM pg_advisory_xact_lock(c_outbox_locks, c_repair_lock);
 
   v_page := ARRAY(
@@ -29,7 +34,7 @@ BEGIN
   v_lost := ARRAY(
     SELECT candidate
     FROM unnest(v_page) AS candidate
-    -- OFFSET 0 forces one lookup for each event instead of a join.
+    -- OFFSET 0 forces one lookup per event instead of a join.
     WHERE NOT EXISTS (SELECT FROM queue WHERE event_id = candidate OFFSET 0)
       AND NOT EXISTS (SELECT FROM receipts WHERE event_id = candidate OFFSET 0)
     -- The events are queued in this order.

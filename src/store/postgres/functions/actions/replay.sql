@@ -1,5 +1,6 @@
--- Queues at most p_max_rows delivered or discarded events once more, with the same ids, behind what is queued now. With p_again,
--- consumers' inboxes handle them again. Another call with the same p_replay_id continues where this one ended.
+-- Appends up to p_max_rows delivered or discarded events to the queues again, with their original
+-- IDs. If p_again is true, consumers' inboxes process the events again. To continue with the next
+-- batch, call this function with the same p_replay_id and a new p_request.
 CREATE OR REPLACE FUNCTION replay(
   p_filter text, p_max_rows integer, p_replay_id uuid, p_again boolean, p_actor text, p_reason text, p_request uuid,
   OUT events bigint
@@ -22,7 +23,8 @@ BEGIN
   INTO v_ids, v_names
   FROM choose('replay', v_filter, p_max_rows) WITH ORDINALITY c;
 
-  -- This lock keeps cleanup away from the events. Those that it has deleted already are skipped.
+  -- Block cleanup from deleting the events while they are requeued. Any events that it already
+  -- deleted are skipped.
   PERFORM
   FROM events e
   WHERE e.id = ANY (v_ids)

@@ -1,5 +1,6 @@
--- Appends stored events to the queues again, in the order of p_ids, and returns the number of new queue rows.
--- Each event goes to its element of p_destinations. If that is null, it is routed like a new event.
+-- Appends stored events to the queues again, in the order of p_ids, and returns the number of new
+-- queue rows. p_ids and p_destinations are parallel arrays. An event with a null destination is
+-- routed like a new event.
 CREATE OR REPLACE FUNCTION requeue(p_ids uuid[], p_destinations text[], p_replay_id uuid, p_again boolean)
 RETURNS integer
 LANGUAGE sql
@@ -24,7 +25,7 @@ AS $$
       COALESCE(schedule.due_at, event.now),
       COALESCE(schedule.due_at, event.now),
       event.event_type,
-      -- A scheduled event must not block its key.
+      -- Clear the key of a scheduled event so that it does not block later events.
       CASE WHEN schedule.due_at IS NULL THEN event.ordering_key END,
       route.skips,
       answer_bytes(
@@ -37,10 +38,11 @@ AS $$
     FROM (
       SELECT nextval('queue_seq') AS seq, clock_timestamp() AS now, *
       FROM requested
-      -- OFFSET 0 keeps this a subquery, so all destinations of an event get the same seq and time.
+      -- OFFSET 0 prevents the subquery from being flattened, so an event gets the same seq and time
+      -- at every destination.
       OFFSET 0
     ) AS event
-    -- enqueue.sql explains this tolerance of one second.
+    -- For an explanation of the one-second tolerance, see enqueue.sql.
     CROSS JOIN LATERAL (
       SELECT CASE
         WHEN event.available_at > event.now + interval '1 second' THEN event.available_at
