@@ -1,5 +1,6 @@
--- Deletes the refused rows whose ids are in the JSON array p_ids, writes the audit log, and returns their number.
--- A repeated p_request returns the earlier result and changes nothing.
+-- Deletes the refused rows listed in p_ids, a JSON array of IDs. Records the action in the audit
+-- log and returns the number of deleted rows. Repeating a recorded p_request returns the earlier
+-- result and has no effect.
 CREATE OR REPLACE FUNCTION discard_refused_rows(p_ids text, p_filter text, p_actor text, p_reason text, p_request uuid)
 RETURNS bigint
 LANGUAGE plpgsql

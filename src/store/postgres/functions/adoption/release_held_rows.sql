@@ -1,9 +1,10 @@
--- Sends the oldest rows that were held during a backfill, and returns how many it took. Requires the lock on adoption_moves.
+-- Sends up to p_max_rows of the oldest rows held during a backfill, and returns the number of rows
+-- processed. The caller must hold the lock on adoption_moves.
 CREATE OR REPLACE FUNCTION release_held_rows(p_source text, p_max_rows integer)
 RETURNS integer
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- The table's statistics are those of an empty table.
+-- Force index scans because the statistics usually show an empty table.
 SET enable_seqscan = off
 SET enable_bitmapscan = off
 SET jit = off

@@ -1,8 +1,16 @@
--- Corrects a refused row, writes its event, deletes the row and writes the audit log. It returns 'sent', 'duplicate' if an equal
--- event exists, 'gone' if the row does not, or the reason why it is still refused. In that case the row stays as it was.
+-- Corrects a refused row and writes it as an event. If that succeeds, deletes the row and records
+-- the action in the audit log. If p_request is null, it only validates the corrected row.
 --
--- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}. If p_request is null, it only checks the row.
--- One call takes one row, so it holds one ordering key and cannot deadlock with a service that writes several.
+-- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}.
+--
+-- Returns one of these values:
+--   sent         The event was written, or the row passed validation.
+--   duplicate    An identical event already exists.
+--   gone         The row doesn't exist.
+--   Other text   The reason that the row is still invalid. The row isn't changed.
+--
+-- Each call handles one row, so it locks only one ordering key and can't deadlock with a service
+-- that writes multiple keys.
 CREATE OR REPLACE FUNCTION send_corrected_row(p_id bigint, p_correction text, p_actor text, p_reason text, p_request uuid)
 RETURNS text
 LANGUAGE plpgsql
