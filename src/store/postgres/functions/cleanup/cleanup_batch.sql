@@ -1,7 +1,9 @@
--- Deletes up to p_max_rows events, with their receipts, that left their last queue before the retention period.
+-- Deletes up to p_max_rows events that left their last queue more than p_retention_seconds ago,
+-- along with their receipts.
 --
--- It reads a limited number of receipts from the time p_from on, so that no call reads past all the events that a replay or another
--- destination keeps. Begin with a null p_from, and pass next_at to the next call until that is null.
+-- Each call reads a limited number of receipts, starting at the time p_from. This bounds the work
+-- even if a replay or another destination is retaining many old events. Specify null for the first
+-- call, and pass each next_at to the following call until next_at is null.
 CREATE OR REPLACE FUNCTION cleanup_batch(
   p_retention_seconds bigint,
   p_max_rows integer,
@@ -12,7 +14,7 @@ CREATE OR REPLACE FUNCTION cleanup_batch(
 LANGUAGE plpgsql
 SECURITY DEFINER
 SET search_path FROM CURRENT
--- claim.sql explains these planner settings.
+-- For an explanation of these planner settings, see claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 SET enable_bitmapscan = off
@@ -33,7 +35,7 @@ DECLARE
 BEGIN
   PERFORM require_read_committed();
 
-  -- The receipts of one instant are read together, because a position cannot tell them apart.
+  -- Read all receipts with the same timestamp together because the cursor cannot distinguish them.
   v_until := (
     SELECT at
     FROM receipts
@@ -44,7 +46,8 @@ BEGIN
     LIMIT 1
   ) + c_instant;
 
-  -- Each other OFFSET in this function forces one lookup for each event. An anti-join may read the whole table.
+  -- In this function, OFFSET 0 forces one lookup per event. An anti-join might read the whole
+  -- table.
   SELECT array_agg(batch.event_id), max(batch.at)
   INTO v_ids, v_last
   FROM (
@@ -53,7 +56,7 @@ BEGIN
     WHERE expired.at >= v_from
       AND expired.at < COALESCE(v_until, v_cutoff)
       AND NOT EXISTS (SELECT FROM queue WHERE event_id = expired.event_id OFFSET 0)
-      -- IS TRUE keeps the planner from using the index receipts_at for this lookup.
+      -- IS TRUE stops the planner from using the receipts_at index for this lookup.
       AND NOT EXISTS (SELECT FROM receipts WHERE event_id = expired.event_id AND (at >= v_cutoff) IS TRUE OFFSET 0)
     ORDER BY expired.at
     LIMIT p_max_rows
@@ -70,9 +73,9 @@ BEGIN
   v_ids := ARRAY(
     SELECT candidate
     FROM unnest(v_ids) AS candidate
-    -- An event that was deleted by hand cannot be locked, but its receipts are left.
+    -- Include manually deleted events. They cannot be locked, but their receipts still exist.
     WHERE (candidate IN (SELECT unnest(v_locked)) OR NOT EXISTS (SELECT FROM events WHERE id = candidate OFFSET 0))
-      -- A replay may have queued the event again before it was locked.
+      -- Check the queue again because a replay might have queued the event before it was locked.
       AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate OFFSET 0)
   );
 
@@ -84,8 +87,8 @@ BEGIN
     WHERE event_id = ANY (v_ids)
     RETURNING event_id, destination, ordering_key, seq
   ),
-  -- Low-water marks hold ordering keys, which must not outlive the retention. A destination that is paused, or always under some
-  -- snapshot, never removes its marks itself.
+  -- Key floors contain ordering keys, which must not outlive the retention period. Claims never
+  -- remove the floors if the destination is paused or an old snapshot is always held.
   deleted_floors AS (
     DELETE FROM key_floors
     WHERE ctid = ANY (ARRAY(
@@ -110,7 +113,8 @@ BEGIN
   INTO deleted
   FROM deleted_receipts;
 
-  -- The batch may have ended within an instant. If all of its events were locked, they are left to the next cleanup.
+  -- Resume at the same timestamp because more receipts might share it. If every event in the batch
+  -- was skipped, move past it and leave those events to the next cleanup run.
   next_at := CASE WHEN deleted > 0 THEN v_last ELSE COALESCE(v_last + c_instant, v_until) END;
 END $$;
 

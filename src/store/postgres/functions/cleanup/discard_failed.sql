@@ -1,5 +1,5 @@
--- Discards at most p_max_rows events that failed more than p_retention_seconds ago, as an operator would, and returns their
--- number. Call it until it returns 0.
+-- Discards up to p_max_rows events that failed more than p_retention_seconds ago, using the same
+-- action as an operator. Returns the number of discarded events. Call it until it returns 0.
 CREATE OR REPLACE FUNCTION discard_failed(p_retention_seconds bigint, p_max_rows integer)
 RETURNS bigint
 LANGUAGE plpgsql
@@ -11,7 +11,8 @@ DECLARE
   v_ids    uuid[];
   v_filter json;
 BEGIN
-  -- This follows the index of failed events. A filter without ids would read the whole backlog.
+  -- Find the IDs using the index of failed events. A filter without IDs would read the whole
+  -- backlog.
   v_ids := ARRAY(
     SELECT event_id
     FROM queue
