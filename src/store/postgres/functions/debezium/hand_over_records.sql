@@ -1,11 +1,16 @@
--- Hands records to Debezium in the given order, all or none. The relay calls it, and so does the connector's heartbeat.
--- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType", "traceparent"}.
--- A shaped record has no "value", but "shape", "base64" unless it is a tombstone, and "headers" with the values of the mapped
--- headers under "1" to "8". The records of one call are all shaped, or none is.
+-- Hands records over to Debezium atomically and in order. Both the relay and the connector's
+-- heartbeat call this function.
 --
--- The connector publishes to whatever topic a record names, so only the topics of configured destinations are accepted. The name
--- of the heartbeat's topic ends with that of the connector, which the database does not know. Such a record must therefore be
--- empty.
+-- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType",
+-- "traceparent"}. A call can't mix shaped and unshaped records. A shaped record has these fields
+-- instead of "value":
+--   shape     The record's shape, which is appended to its route.
+--   base64    The encoded value. Omitted for a tombstone.
+--   headers   The values of the mapped headers, under the keys "1" to "8".
+--
+-- The connector publishes to any topic that a record specifies, so this function accepts only the
+-- topics of configured destinations. The heartbeat topic is an exception because it includes the
+-- connector's name, which the database doesn't know. Heartbeat records must therefore be empty.
 CREATE OR REPLACE FUNCTION hand_over_records(p_topic text, p_records text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -32,7 +37,7 @@ BEGIN
     USING MESSAGE = 'Debezium needs wal_level logical, and the table debezium_feed must not be UNLOGGED';
   END IF;
 
-  -- The relay writes "shape" first, so the records of other destinations need not be parsed twice.
+  -- The relay writes the shape field first, so a prefix check avoids parsing the records twice.
   IF starts_with(p_records, '[{"shape":') THEN
     PERFORM write_shaped_feed(p_topic, given.value)
     FROM json_array_elements(CAST(p_records AS json)) AS given;

@@ -1,9 +1,9 @@
--- Writes one shaped Kafka record to the WAL. hand_over_records.sql describes p_record.
+-- Writes one shaped Kafka record to the WAL. For the fields in p_record, see hand_over_records.sql.
 CREATE OR REPLACE FUNCTION write_shaped_feed(p_topic text, p_record json)
 RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- The DELETE must find its row by ctid, although the statistics say that the table is empty.
+-- Make the DELETE look up its row by ctid, even though the statistics show an empty table.
 SET enable_seqscan = off
 SET enable_tidscan = on
 AS $$
@@ -12,7 +12,7 @@ DECLARE
   v_headers json := p_record -> 'headers';
   v_row     tid;
 BEGIN
-  -- Any other text would make the route an invalid topic, which stops the connector.
+  -- Validate the shape because an invalid topic name in the route would stop the connector.
   IF (v_shape ~ '^[0-9a-f]{8}-[01]{12}$') IS NOT TRUE THEN
     RAISE invalid_parameter_value USING MESSAGE = 'a record for Debezium has an invalid shape';
   END IF;
