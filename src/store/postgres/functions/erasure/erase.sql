@@ -1,13 +1,17 @@
--- Does the next step of an erasure, and returns what erase_progress() returns. Call it with the same arguments, each time in a
--- transaction of its own, until "done" is true. Services call it, so its parameters and result must never change.
+-- Performs the next step of an erasure and returns the result of erase_progress(). Call it
+-- repeatedly with the same arguments, each time in a separate transaction, until "done" is true.
+-- Services call this function, so its parameters and result must never change.
 --
--- p_selector is described in read_selector.sql. p_request is a new UUID for each erasure. The entry of the audit log with that
--- request holds the counts and the position, so a lost response costs nothing. It never holds the selector's value.
+-- For p_selector, see read_selector.sql. p_request must be a new UUID for each erasure. The
+-- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
+-- lost response. The entry never contains the selector's value.
 --
--- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
--- is done when these have all run, which "swept" records, and a whole search after them has found no event.
+-- The "events" step erases the matching events. The "errors", "audit" and "others" steps remove the
+-- value from all other data, and the "swept" flag tracks this sweep. The erasure is done when a
+-- complete search after the sweep finds no events.
 --
--- If a value with white space around it has matched nothing, the step "trimmed" refuses it if it would match without that.
+-- If a value with leading or trailing whitespace didn't match anything, the "trimmed" step searches
+-- again without the whitespace and raises an error if that matches.
 CREATE OR REPLACE FUNCTION erase(p_selector text, p_actor text, p_reason text, p_request uuid)
 RETURNS text
 LANGUAGE plpgsql
@@ -48,13 +52,15 @@ BEGIN
     USING MESSAGE = 'erase needs an actor of 1 to 255 characters, a reason of 1 to 500, and a UUID as its request';
   END IF;
 
-  -- A loop in one transaction would keep the destination locks, and wait for relays that wait for those.
+  -- Reject a second call in the same transaction. A loop would keep the destinations locked while
+  -- waiting for relays that need those locks.
   IF current_setting(c_setting, true) = 'true' THEN
     RAISE active_sql_transaction USING MESSAGE = 'erase needs a transaction of its own, so commit after each call';
   END IF;
   PERFORM set_config(c_setting, 'true', true);
 
-  -- The erasure waits for events in flight. Sleeping here lets the caller loop without a pause.
+  -- If the erasure is waiting for leased or locked events, sleep here so that the caller can loop
+  -- without adding a delay.
   PERFORM pg_sleep(c_wait_seconds)
   FROM audit
   WHERE request = p_request
@@ -62,7 +68,7 @@ BEGIN
     AND filter #>> '{next,step}' = 'events'
     AND filter #>> '{next,after}' IS NULL;
 
-  -- Erasures take turns, and a repair could queue an event that is being erased.
+  -- Serialize erasures. Also block repairs, which could queue an event that is being erased.
   PERFORM pg_advisory_xact_lock(c_outbox_locks, c_repair_lock);
 
   INSERT INTO audit (actor, action, reason, filter, request, event_ids)
@@ -79,7 +85,8 @@ BEGIN
     RAISE invalid_parameter_value USING MESSAGE = 'this request belongs to another action or selector, so use a new UUID';
   END IF;
 
-  -- A finished erasure has no "next", and begins again. It cannot tell whether the selector is still the same.
+  -- A finished erasure has no cursor, so repeating its request starts over. The fingerprint is
+  -- gone, so a changed selector cannot be detected.
   v_step := COALESCE(v_state #>> '{next,step}', 'events');
   v_after := v_state #>> '{next,after}';
   v_is_swept := COALESCE(CAST(v_state #>> '{next,swept}' AS boolean), false);
@@ -87,7 +94,7 @@ BEGIN
   v_positions := v_state #> '{next,positions}';
 
   CASE
-  -- find_last_blockers() ran out of time in the previous call, and continues with the same batch.
+  -- find_last_blockers() ran out of time in the previous call, so continue with the same batch.
   WHEN v_positions IS NOT NULL THEN
     v_ids := ARRAY(SELECT CAST(jsonb_array_elements_text(v_state #> '{next,batch}') AS uuid));
   WHEN v_step = 'events' THEN

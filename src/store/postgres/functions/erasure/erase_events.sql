@@ -1,11 +1,14 @@
--- Deletes these events from every table, and lets their keys continue. The caller is erase().
+-- Deletes the specified events from every table and unblocks their ordering keys. If
+-- lock_erasable() doesn't return an event, the event is left intact and counted as held. The caller
+-- is erase().
 --
--- An event that lock_erasable() does not return is left whole and counted as held. Nothing here waits for a writer, or takes the
--- lock of an ordering key: removing an event cannot change the order of the others.
+-- This function never waits for a writer. It doesn't lock ordering keys because removing an event
+-- can't change the order of the others.
 CREATE OR REPLACE FUNCTION erase_events(p_ids uuid[], OUT erased integer, OUT undelivered integer, OUT held integer)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- Relays wait for this function, so it must use the indexes whatever the statistics say. See claim.sql.
+-- Relays wait for this function, so force index scans regardless of statistics. For details, see
+-- claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 AS $$
@@ -53,17 +56,19 @@ BEGIN
   WHERE ordering_key IS NOT NULL
   GROUP BY destination;
 
-  -- These leases have expired.
+  -- Remove the events from expired leases. lock_erasable() excluded any events in active leases.
   UPDATE leases
   SET events = ARRAY(SELECT event_id FROM unnest(events) AS event_id WHERE event_id <> ALL (v_ids))
   WHERE events && v_ids;
 
-  -- A key's low-water marks hold the key. Deleting them only makes the search for the key's head longer.
+  -- Delete the key floors because they contain the key. This only slows down the next search for
+  -- its head.
   DELETE FROM key_floors
   WHERE destination = ANY (ARRAY(SELECT name FROM destinations))
     AND ordering_key = ANY (v_keys);
 
-  -- The last error of a destination that has rejected one of the events may quote it. keep_pause protects an operator's reason.
+  -- If a destination rejected one of these events, its last error might quote the event. The
+  -- keep_pause trigger preserves the reason if an operator paused the destination.
   UPDATE destinations
   SET error = '[erased]'
   WHERE name = ANY (v_refusers)

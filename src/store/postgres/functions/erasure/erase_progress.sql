@@ -1,5 +1,7 @@
--- Returns the state of an erasure as the JSON text {"done", "erased", "undelivered", "waiting"}, or null if it has not begun.
--- Services call it, so its parameters must never change.
+-- Returns an erasure's progress as JSON text with the fields "done", "erased", "undelivered" and
+-- "waiting", or null if the erasure hasn't started.
+--
+-- Services call this function, so its parameters must never change.
 CREATE OR REPLACE FUNCTION erase_progress(p_request uuid)
 RETURNS text
 LANGUAGE sql

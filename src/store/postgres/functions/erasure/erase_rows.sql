@@ -1,9 +1,9 @@
--- Deletes the batch that find_erasable_rows() finds, and counts it. A row that becomes an event meanwhile is found by the search
--- that follows.
+-- Deletes the next batch from find_erasable_rows() and returns the number of deleted rows. If a row
+-- concurrently becomes an event, the following search for events finds it.
 CREATE OR REPLACE FUNCTION erase_rows(p_selector jsonb, p_after text, OUT erased integer, OUT next_after text)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- The statistics of both tables are usually those of an empty table.
+-- Force index scans because the statistics usually show both tables as empty.
 SET enable_seqscan = off
 AS $$
 DECLARE
@@ -12,7 +12,8 @@ DECLARE
 BEGIN
   next_after := v_found.next_after;
 
-  -- This waits for a row that is moving to refused_rows, where a later call finds it.
+  -- If a row is being moved to refused_rows, this DELETE waits for the move, and a later call finds
+  -- the row there.
   DELETE FROM held_rows
   WHERE source = ANY (v_found.sources)
     AND position = ANY (v_found.held);
@@ -23,7 +24,8 @@ BEGIN
     WHERE id = ANY (v_found.refused)
     RETURNING event_id
   )
-  -- A row may have been refused because another event has its id.
+  -- Collect the event IDs to remove from the audit log, unless an event has the same ID. An ID
+  -- conflict is one reason for a row to be in refused_rows.
   SELECT erased + count(*), array_agg(event_id) FILTER (WHERE NOT EXISTS (SELECT FROM events WHERE id = event_id OFFSET 0))
   INTO erased, v_ids
   FROM deleted;

@@ -1,20 +1,22 @@
--- Finds the next batch of events that match a selector from read_selector(). p_after is null at first, and then the next_after of
--- the call before. That is null at the end.
+-- Finds the next batch of events that match a selector from read_selector(). Specify null for
+-- p_after in the first call, and pass each next_after to the following call until it's null.
 --
--- The newest events come first, because a key's blocker must be erased last. Oldest first, it would need another search.
+-- The search returns the newest events first because a key's blocker must be erased last (see
+-- spare_blockers.sql). Starting with the oldest would require another search.
 CREATE OR REPLACE FUNCTION find_erasable(p_selector jsonb, p_after text, OUT ids uuid[], OUT next_after text)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- A plan for the actual values drops the conditions of absent fields.
+-- Plan with the actual values so that conditions for omitted fields are optimized away.
 SET plan_cache_mode = force_custom_plan
 AS $$
 DECLARE
-  -- Relays wait while a batch is erased.
+  -- Keep batches small because relays wait while a batch is erased.
   c_batch_events CONSTANT integer := 250;
-  -- A search for a text reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
+  -- A text search stops reading pages at this time, which is well within the Data API timeout even
+  -- with large payloads.
   c_until        CONSTANT timestamptz := clock_timestamp() + interval '1 second';
   v_text         text := p_selector ->> 'containing';
-  -- Each spelling gets a search of its own, which can follow the order of an index.
+  -- Search for each spelling separately so that each search can follow the index order.
   v_spellings    text[] := spellings(COALESCE(p_selector ->> 'aggregateId', p_selector ->> 'orderingKey'));
   v_spelling     integer := COALESCE(CAST(p_after AS json) ->> 'spelling', '1');
   v_aggregate    text := CASE WHEN p_selector ->> 'by' = 'aggregateId' THEN v_spellings[v_spelling] END;
@@ -26,7 +28,8 @@ DECLARE
 BEGIN
   CASE p_selector ->> 'by'
   WHEN 'ids' THEN
-    -- An event that was deleted by hand may have left rows in the other tables.
+    -- Also check the queue and receipts because a manually deleted event might have left rows
+    -- there.
     ids := ARRAY(
       SELECT DISTINCT given.id
       FROM (SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid)) AS given (id)

@@ -1,9 +1,14 @@
--- Finds the next batch of rows of adopted tables that match a selector from read_selector(), and that are not events yet: the ids
--- of refused rows, or the positions and sources of held ones. p_after is null at first, and then the next_after of the call
--- before. That is null at the end.
+-- Finds the next batch of rows from adopted tables that match a selector from read_selector() and
+-- haven't become events yet. Specify null for p_after in the first call, and pass each next_after
+-- to the following call until it's null.
 --
--- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
--- If a row's mapping failed, its aggregate id or key may be missing. The search then looks in source_row, its original columns.
+-- Results:
+--   held, sources   The positions and source tables of the matches in held_rows.
+--   refused         The IDs of the matches in refused_rows.
+--
+-- A held row can move to refused_rows, so held_rows is searched first, and each call reads only one
+-- of the tables. If a row's mapping failed, its aggregate ID or ordering key might be missing. In
+-- that case, the search checks source_row, which contains the original columns.
 CREATE OR REPLACE FUNCTION find_erasable_rows(
   p_selector jsonb,
   p_after text,
@@ -14,13 +19,14 @@ CREATE OR REPLACE FUNCTION find_erasable_rows(
 )
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- The statistics of both tables are usually those of an empty table.
+-- Force index scans because the statistics usually show both tables as empty.
 SET enable_seqscan = off
 SET enable_bitmapscan = off
 AS $$
 DECLARE
   c_page_rows    CONSTANT integer := 250;
-  -- It reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
+  -- Stop reading pages at this time, which is well within the Data API timeout even with large
+  -- payloads.
   c_until        CONSTANT timestamptz := clock_timestamp() + interval '1 second';
   v_table        text := COALESCE(CAST(p_after AS json) ->> 'table', 'held_rows');
   v_after_source text := COALESCE(CAST(p_after AS json) ->> 'source', '');

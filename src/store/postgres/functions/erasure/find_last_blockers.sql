@@ -1,21 +1,23 @@
--- Erasing a blocker unblocks its ordering key, so it must go after the key's other matches, or a relay would send them.
--- spare_blockers.sql says which events are blockers.
+-- Finds the blockers in the p_ids batch that have no matching event from another batch queued
+-- behind them. Erasing a blocker unblocks its ordering key, so it must be erased after the key's
+-- other matches, or a relay would send them. For the definition of a blocker, see
+-- spare_blockers.sql. Events are matched the same way as in find_erasable.sql.
 --
--- This finds the blockers in the batch p_ids that have no match of another batch queued behind them. "blockers" gets a text for
--- each, made of its seq, its destination and recent_reroutes(). The test for a match is the same as in find_erasable.sql.
+-- The blockers result has one string per blocker found, made up of its seq, its destination and the
+-- result of recent_reroutes().
 --
--- A key can have any number of events, so the search can take many calls with the same p_ids. p_positions is its cursor: for each
--- blocker, the highest seq that is known to have no match before it. It is null at first, and null again when "blockers" is
--- complete.
+-- A key can have any number of events, so the search might take multiple calls with the same p_ids.
+-- p_positions is the cursor. For each blocker, it stores the seq up to which no match was found.
+-- Specify null for the first call. When it's null again, the result is complete.
 --
--- A rerouted event keeps its seq, so it can arrive behind the cursor. The search therefore includes the key's unrouted events,
--- and begins again after an operator has rerouted any.
+-- A rerouted event keeps its seq, so it can arrive in a range that was already searched. The search
+-- therefore includes the key's unrouted events, and it restarts if an operator reroutes any events.
 --
--- erase() calls this before it takes the destination locks, so relays do not wait for it.
+-- erase() calls this function before locking the destinations so that relays don't wait for it.
 CREATE OR REPLACE FUNCTION find_last_blockers(p_ids uuid[], p_selector jsonb, INOUT p_positions jsonb, OUT blockers text[])
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- It must use the indexes whatever the statistics say. See claim.sql.
+-- Force index scans regardless of statistics. For details, see claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 SET enable_bitmapscan = off
@@ -25,7 +27,8 @@ AS $$
 DECLARE
   c_page_events CONSTANT integer := 250;
   c_unrouted    CONSTANT text := '';
-  -- Pages are read until this time, which is far from the Data API's limit whatever the size of the payloads.
+  -- Stop reading pages at this time, which is well within the Data API timeout even with large
+  -- payloads.
   c_until       CONSTANT timestamptz := clock_timestamp() + interval '1 second';
   v_by          text := p_selector ->> 'by';
   v_value       text := p_selector ->> 'value';
@@ -46,7 +49,7 @@ BEGIN
   END IF;
 
   FOR v_blocker IN
-    -- MATERIALIZED keeps the planner from reading all of queue_key.
+    -- MATERIALIZED stops the planner from reading the whole queue_key index.
     WITH batch AS MATERIALIZED (
       SELECT *
       FROM queue
@@ -59,7 +62,7 @@ BEGIN
     WINDOW same_key AS (PARTITION BY destination, ordering_key ORDER BY seq)
     ORDER BY destination, ordering_key, seq
   LOOP
-    -- What was read behind an earlier blocker of the same key is not read again.
+    -- Skip the range that was already searched for an earlier blocker with the same key.
     v_position := greatest(
       v_blocker.seq,
       CAST(p_positions ->> v_blocker.name AS bigint),
@@ -85,7 +88,8 @@ BEGIN
         LIMIT c_page_events
       ) AS page;
 
-      -- An erasure by ids has no other batch.
+      -- The blocker qualifies if no events remain behind it. An erasure by ID has only one batch,
+      -- so its blockers always qualify.
       IF v_page_end IS NULL OR v_by = 'ids' THEN
         blockers := blockers || concat_ws(' ', v_blocker.name, v_reroutes);
         EXIT;
@@ -95,7 +99,7 @@ BEGIN
       INTO v_match
       FROM unnest(v_page_ids, v_page_seqs) WITH ORDINALITY AS follower (event_id, seq, nth)
       WHERE follower.event_id <> ALL (p_ids)
-        -- A subquery with a value is one lookup for each follower, and never a join.
+        -- A scalar subquery forces one lookup per event instead of a join.
         AND (
           SELECT CASE v_by
             WHEN 'aggregateId' THEN aggregate_id = ANY (v_spellings) AND (v_type IS NULL OR aggregate_type = v_type)
@@ -111,7 +115,8 @@ BEGIN
       ORDER BY follower.nth
       LIMIT 1;
 
-      -- The time is checked only after progress, so that the search ends however slow each call is.
+      -- If the next event is a match, move on to the next blocker. The time limit is checked only
+      -- after the cursor advances, so the search finishes even if every call is slow.
       EXIT WHEN v_match = v_position + 1;
       v_position := COALESCE(v_match - 1, v_page_end);
       p_positions := COALESCE(p_positions, '{}') || jsonb_build_object(v_blocker.name, v_position, 'reroutes', v_reroutes);

@@ -1,5 +1,6 @@
--- Removes erased events from the audit entries that changed them. Such an entry also loses the aggregate or the ordering key by
--- which it chose them, whatever the erasure's own selector was. It keeps its count.
+-- Removes erased events from the audit entries for actions that affected them. If an entry selected
+-- its events by aggregate ID or ordering key, that value is also redacted, regardless of the
+-- erasure's selector. The entry's event count doesn't change.
 CREATE OR REPLACE FUNCTION forget_audited_events(p_ids uuid[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,10 +1,11 @@
--- Locks these events and all destinations, without waiting for a writer. Returns the events that can be erased now, which are
--- neither in flight nor locked by somebody else.
+-- Locks all destinations and the specified events, without waiting for writers. Returns the events
+-- that can be erased now, which excludes any that are leased or locked by another transaction.
 CREATE OR REPLACE FUNCTION lock_erasable(p_ids uuid[])
 RETURNS uuid[]
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- Relays wait for this function, so it must use the indexes whatever the statistics say. See claim.sql.
+-- Relays wait for this function, so force index scans regardless of statistics. For details, see
+-- claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 AS $$
@@ -12,7 +13,7 @@ DECLARE
   v_locked   text[];
   v_free_ids uuid[];
 BEGIN
-  -- A destination that a writer misspelled has no row to lock yet.
+  -- A destination that a writer misspelled has no row to lock yet, so create one.
   INSERT INTO destinations (name, configured)
   SELECT DISTINCT destination, false
   FROM queue
@@ -21,7 +22,7 @@ BEGIN
   ORDER BY destination
   ON CONFLICT DO NOTHING;
 
-  -- The events may move between the queues during the wait, so all are locked.
+  -- Lock all destinations because the events can move between queues while this statement waits.
   v_locked := ARRAY(
     SELECT name
     FROM destinations
@@ -29,7 +30,7 @@ BEGIN
     FOR UPDATE
   );
 
-  -- A replay holds such a lock until it has queued the event.
+  -- Skip locked events. A replay locks its events while it requeues them.
   v_free_ids := ARRAY(
     SELECT id
     FROM events

@@ -1,7 +1,9 @@
--- Tells whether p_text contains p_wanted in any case, however a JSON encoder has escaped it, and also in JSON within JSON.
+-- Returns whether p_text contains p_wanted, ignoring case and JSON escaping. This includes JSON
+-- that's nested in a JSON string.
 --
--- The text is not parsed, because jsonb refuses some valid payloads. Only the escapes of the wanted characters are decoded, and
--- all other backslashes are dropped. This runs for every event, and a SET clause would cost each call.
+-- The text isn't parsed because jsonb rejects some valid payloads. Instead, this function decodes
+-- only the Unicode escapes for characters in p_wanted and drops all other backslashes. It runs for
+-- every event, so it omits the SET clause to avoid the overhead per call.
 CREATE OR REPLACE FUNCTION mentions(p_text text, p_wanted text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -9,7 +11,8 @@ IMMUTABLE
 AS $$
 DECLARE
   c_backslash CONSTANT text := chr(92);
-  -- This stands for the beginning of a Unicode escape. JSON text has no control characters of its own.
+  -- A placeholder for the start of a Unicode escape. JSON text cannot contain this control
+  -- character unescaped.
   c_escape    CONSTANT text := chr(1);
   v_text      text := lower(p_text);
   v_character text;
@@ -28,7 +31,7 @@ BEGIN
         v_text,
         CASE
           WHEN v_code <= 65535 THEN c_escape || lpad(to_hex(v_code), 4, '0')
-          -- A character beyond the first plane is escaped as a pair of UTF-16 surrogates.
+          -- Characters outside the Basic Multilingual Plane are escaped as UTF-16 surrogate pairs.
           ELSE c_escape || to_hex(55296 + (v_code - 65536) / 1024) || c_escape || to_hex(56320 + v_code % 1024)
         END,
         lower(v_character)

@@ -1,8 +1,13 @@
--- Counts one batch of the events that erase() would remove. Returns the JSON text {"events", "undelivered", "queued", "sample",
--- "ids", "refused", "held", "after"}. The last four list the batch's events and rows of adopted tables, and give its position.
--- p_after is null at first, and then the "after" of the call before. That is null at the end.
+-- Counts one batch of the events that erase() would remove. Returns JSON text with these fields:
+--   events, undelivered, queued   The counts for this batch.
+--   sample                        Up to 10 event IDs.
+--   ids, refused, held            The batch's events and its rows from adopted tables.
+--   after                         The next call's p_after, or null after the last batch.
 --
--- The role outbox_eraser must not call this, because guessing texts would reveal what payloads contain.
+-- For the first call, specify null for p_after.
+--
+-- Don't grant this function to the outbox_eraser role. A caller could discover what payloads
+-- contain by guessing search text.
 CREATE OR REPLACE FUNCTION preview_erasure(p_selector text, p_after text)
 RETURNS text
 LANGUAGE plpgsql
@@ -18,7 +23,7 @@ DECLARE
   v_held     bigint[] := '{}';
   v_adopted  integer;
 BEGIN
-  -- The rows of adopted tables come after the last event. Only their position names a table.
+  -- Search the rows from adopted tables after the last event. Only their cursor has a table field.
   IF CAST(p_after AS json) ->> 'table' IS NULL THEN
     SELECT batch.ids, batch.next_after
     INTO v_ids, v_after

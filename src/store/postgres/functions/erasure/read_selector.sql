@@ -1,11 +1,14 @@
--- Checks the selector of an erasure. No error repeats its value. It is a JSON object with exactly one of these fields:
+-- Validates an erasure's selector. Error messages never include its value. The selector must be a
+-- JSON object with exactly one of these fields:
+--   ids           1 to 100 event IDs.
+--   aggregateId   An aggregate ID. To narrow the match, you can add aggregateType.
+--   orderingKey   An ordering key.
+--   containing    Text to find in the payload, the headers or another column.
 --
---   ids           1 to 100 ids of events
---   aggregateId   which "aggregateType" may narrow
---   orderingKey
---   containing    a text in the payload, the headers or another column
---
--- The result has three more: "by" names that field, "value" is its value unless that is a list, and "pattern" finds it in a text.
+-- Returns the selector with these additional fields:
+--   by        The name of the specified field.
+--   value     That field's value, or null for ids.
+--   pattern   A regular expression that finds the value in text.
 CREATE OR REPLACE FUNCTION read_selector(p_selector text)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -47,7 +50,8 @@ BEGIN
       WHERE jsonb_typeof(field.value) <> 'string' OR length(field.value #>> '{}') NOT BETWEEN 1 AND 255
     )
       THEN format('%s must be a string of 1 to 255 characters', array_to_string(v_fields, ' and '))
-    -- mentions() ignores backslashes, and does not decode the escapes of control characters.
+    -- mentions() ignores backslashes, so they do not count toward the minimum length. It also does
+    -- not decode escaped control characters, so reject those.
     WHEN v_by = 'containing' AND (length(translate(v_values[1], E' \\', '')) < c_min_text_chars OR v_values[1] ~ E'[\\x01-\\x1f]')
       THEN format('containing must have at least %s characters besides spaces, and no control character', c_min_text_chars)
   END;

@@ -1,4 +1,5 @@
--- Returns p_text without the value of a selector from read_selector(). If the value is there in an escaped form, nothing is kept.
+-- Replaces the selector's value in p_text with '[erased]'. If the value of a "containing" selector
+-- also appears in escaped form, the whole text is replaced. p_selector comes from read_selector().
 CREATE OR REPLACE FUNCTION redact(p_text text, p_selector jsonb)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,7 +1,8 @@
--- Removes the value of a selector from read_selector() from the reasons and filters of one page of the audit log. p_after is null
--- at first, and then the result of the call before. That is null at the end.
+-- Removes the selector's value from the reasons and filters on one page of the audit log. Actors
+-- are never redacted because an operator could otherwise erase the record of who did what.
 --
--- Actors stay. Otherwise an operator could erase who did what.
+-- p_selector comes from read_selector(). Specify null for p_after in the first call, and pass each
+-- result to the following call until it's null.
 CREATE OR REPLACE FUNCTION redact_audit(p_selector jsonb, p_after bigint)
 RETURNS bigint
 LANGUAGE plpgsql
@@ -31,7 +32,7 @@ BEGIN
       OR redact_filter(CAST(filter AS jsonb), p_selector, v_ids) <> CAST(filter AS jsonb)
     );
 
-  -- Cleanup may have deleted these events before, and left their ids.
+  -- The audit log can still contain the IDs of events that cleanup already deleted.
   PERFORM forget_audited_events(v_ids)
   WHERE p_after IS NULL;
 

@@ -1,14 +1,15 @@
--- Removes the value of a selector from read_selector() from the destinations' last errors, the reasons of their pauses, and the
--- low-water marks of keys.
+-- Redacts each destination's last error or pause reason if it contains the selector's value, and
+-- deletes any key floors that contain it. p_selector comes from read_selector().
 CREATE OR REPLACE FUNCTION redact_destinations(p_selector jsonb)
 RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-  -- redact_errors.sql explains this.
+  -- A shorter value could match a status code or port in an error.
   c_min_value_chars CONSTANT integer := 6;
-  -- A deployment recognizes its own pauses by their reasons, and a short value such as 1 can match an ARN in one by chance.
+  -- Matches the reasons that a deployment uses to recognize its own pauses. A short value such as 1
+  -- could accidentally match an ARN in them, so it must not cause them to be redacted.
   c_deployment      CONSTANT text :=
     '^(The destination has been renamed, and its|The bus or topic is new to this outbox)';
   v_destination     destinations%ROWTYPE;

@@ -1,8 +1,12 @@
--- Examines one page of the queue and of the receipts for the value of a selector from read_selector(). p_after is null at first,
--- and then the next_after of the call before. That is null at the end.
+-- Searches one page of the queue and the receipts for the selector's value, and redacts the errors
+-- that contain it. A request's error is stored for every event in that request, so any event's
+-- error might quote the value.
 --
--- An error about one request is stored for all of its events, so the error of any event may quote the value. It is replaced.
--- "orphans" lists the events that were deleted by hand, and whose rows here still have the value as their ordering key.
+-- The orphans result lists manually deleted events if their remaining rows contain the value in the
+-- ordering key.
+--
+-- p_selector comes from read_selector(). Specify null for p_after in the first call, and pass each
+-- next_after to the following call until it's null.
 CREATE OR REPLACE FUNCTION redact_errors(p_selector jsonb, p_after uuid, OUT orphans uuid[], OUT next_after uuid)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
@@ -10,7 +14,7 @@ SET plan_cache_mode = force_custom_plan
 AS $$
 DECLARE
   c_page_rows       CONSTANT integer := 50000;
-  -- A shorter value would match a status code or a port.
+  -- A shorter value could match a status code or port in an error.
   c_min_value_chars CONSTANT integer := 6;
   v_value           text := p_selector ->> 'value';
   v_pattern         text := p_selector ->> 'pattern';
@@ -28,7 +32,8 @@ BEGIN
   );
   v_to := COALESCE(next_after, 'ffffffff-ffff-ffff-ffff-ffffffffffff');
 
-  -- One statement has one snapshot, so it sees an event that is being delivered in one table or the other.
+  -- Read both tables in one snapshot so that an event that is being delivered appears in one of
+  -- them.
   SELECT
     array_agg(DISTINCT event_id) FILTER (
       WHERE CASE WHEN ordering_key ~* v_pattern THEN NOT EXISTS (SELECT FROM events WHERE id = page.event_id OFFSET 0) END

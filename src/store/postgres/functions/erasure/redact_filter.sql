@@ -1,5 +1,6 @@
--- Returns the filter of an audit entry without the value of a selector from read_selector(), and without the ids p_ids.
--- The nil UUID takes the place of each id, so that the list keeps its length.
+-- Returns an audit entry's filter with the selector's value and the IDs in p_ids removed. Each ID
+-- is replaced with the nil UUID to preserve the list's length. p_selector comes from
+-- read_selector().
 CREATE OR REPLACE FUNCTION redact_filter(p_filter jsonb, p_selector jsonb, p_ids uuid[])
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -25,8 +26,8 @@ BEGIN
     FROM jsonb_array_elements_text(v_filter -> 'ids') WITH ORDINALITY AS listed (id, place);
   END IF;
 
-  -- The cursor "next" of an abandoned erasure may list erased ids. Removing it makes a running erasure start over, so it is
-  -- removed only when no event of its batch is queued.
+  -- The cursor of an abandoned erasure might contain erased IDs. Removing the cursor would restart
+  -- an erasure that is still running, so remove it only if none of its batch is queued.
   IF v_filter #> '{next,batch}' IS NOT NULL THEN
     PERFORM
     FROM queue

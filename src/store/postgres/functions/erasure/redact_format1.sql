@@ -1,5 +1,6 @@
--- Erases from the tables that the takeover of format 1 has kept, if there are any: the events p_ids, and the value of a selector
--- from read_selector() unless that is null. Nothing reads these tables, and the audit log has a copy of each old entry.
+-- Erases data from any tables that remain after a format 1 takeover. It removes the events in p_ids
+-- and, unless p_selector is null, the value of that selector from read_selector(). Deleting whole
+-- rows is safe because nothing reads these tables, and the audit log has a copy of each old entry.
 CREATE OR REPLACE FUNCTION redact_format1(p_selector jsonb, p_ids uuid[])
 RETURNS void
 LANGUAGE plpgsql
@@ -8,7 +9,7 @@ AS $$
 DECLARE
   v_table record;
 BEGIN
-  -- The old schema is the one whose view outbox_status reads this outbox.
+  -- Identify the old schema by its outbox_status view, which reads from this outbox.
   FOR v_table IN
     SELECT DISTINCT kept.relname AS name, CAST(kept.oid AS regclass) AS qualified
     FROM pg_class AS ours
@@ -18,7 +19,8 @@ BEGIN
     JOIN pg_class AS kept ON kept.relnamespace = old_view.relnamespace
     WHERE ours.oid = CAST('events' AS regclass)
       AND kept.relname IN ('outbox_receipt_format1', 'outbox_audit_format1', 'outbox_circuit')
-      -- The triggers of anybody else's table would run with the owner's privileges.
+      -- Skip tables that belong to other users because their triggers would run with the privileges
+      -- of the outbox owner.
       AND kept.relowner = ours.relowner
   LOOP
     EXECUTE format(

@@ -1,17 +1,22 @@
--- Keeps an erasure from causing the delivery of one of its own events. A blocker is a queued event with an ordering key that has
--- failed, was rejected or is a suspected poison event. Erasing it lets relays send the events behind it, so it must stay while
--- any of those is still to be erased.
+-- Prevents an erasure from causing the delivery of events that it's supposed to erase. A blocker is
+-- a queued event with an ordering key that failed, was rejected or is a suspected poison event.
+-- Erasing it lets relays send the events behind it, so it must remain while any of those events
+-- still has to be erased.
 --
--- p_free lists the events of the batch p_ids that could be erased now. This returns it without the blockers that must stay. A
--- blocker stays if an event of this batch stays behind it, for example one that is in flight to another destination. It also
--- stays unless find_last_blockers() has listed it in p_last_blockers, and no events have been rerouted since.
+-- p_free lists the events in the p_ids batch that could be erased now. This function returns that
+-- list without the blockers that must remain. A blocker must remain in any of these cases:
+--   1. A later event with the same key is in this batch but can't be erased yet, for example
+--      because it's leased at another destination.
+--   2. find_last_blockers() didn't include it in p_last_blockers.
+--   3. An operator rerouted events after find_last_blockers() ran.
 --
--- The caller is erase(), which holds the destination locks.
+-- The caller, erase(), holds the destination locks.
 CREATE OR REPLACE FUNCTION spare_blockers(p_free uuid[], p_ids uuid[], p_last_blockers text[])
 RETURNS uuid[]
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- Relays wait for this function, so it must use the indexes whatever the statistics say. See claim.sql.
+-- Relays wait for this function, so force index scans regardless of statistics. For details, see
+-- claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 SET enable_sort = off
@@ -22,7 +27,7 @@ DECLARE
   v_free     uuid[] := p_free;
   v_spared   uuid[];
 BEGIN
-  -- An event that stays may itself be blocked in another queue, so the search repeats.
+  -- Repeat until nothing changes because a spared event might be behind a blocker in another queue.
   LOOP
     v_spared := ARRAY(
       WITH batch AS MATERIALIZED (

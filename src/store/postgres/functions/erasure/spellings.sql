@@ -1,5 +1,6 @@
--- Returns the texts that an aggregate id or ordering key stands for. Libraries write a UUID in lower or in upper case, and mean
--- the same. Any other value stands only for itself.
+-- Returns the equivalent spellings of an aggregate ID or ordering key. Libraries format UUIDs in
+-- either lowercase or uppercase, so both are included for a UUID. Any other value has only one
+-- spelling.
 CREATE OR REPLACE FUNCTION spellings(p_value text)
 RETURNS text[]
 LANGUAGE sql

@@ -1,4 +1,5 @@
--- Returns a regular expression that finds any of these texts. As a whole word, 42 is found in "order-42" but not in "1420".
+-- Returns a regular expression that matches any string in p_values. With p_whole_words, 42 matches
+-- in "order-42" but not in "1420".
 CREATE OR REPLACE FUNCTION value_pattern(p_values text[], p_whole_words boolean)
 RETURNS text
 LANGUAGE sql
