@@ -1,15 +1,18 @@
--- Counts lost events, which are in no queue and have no receipt, at a cost that does not grow with the table.
+-- Counts lost events, which aren't in any queue and have no receipt.
 --
--- It examines the p_rows newest events by their UUIDv7, and p_rows more from the position of a scan that runs through the table
--- from high ids to low ones. In that direction the scan always reaches the end, however fast services write.
--- next_id is where it goes on, or null to begin again. It stays at a lost event, so that one is counted until it is repaired.
+-- To keep the cost independent of the table's size, each call examines the newest p_rows events by
+-- UUIDv7, plus the next p_rows events in an ongoing scan of the table. The scan goes from high IDs
+-- to low IDs, so it finishes regardless of how fast services write.
+--
+-- next_id is where the scan continues, or null to start over. The scan stops at a lost event so
+-- that the event is counted until it's repaired.
 CREATE OR REPLACE FUNCTION find_lost_events(p_rows integer)
 RETURNS TABLE (lost bigint, start_id text, next_id text)
 LANGUAGE plpgsql
 STABLE
 SECURITY DEFINER
 SET search_path FROM CURRENT
--- claim.sql explains these planner settings.
+-- For an explanation of these planner settings, see claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 SET enable_bitmapscan = off
@@ -19,7 +22,8 @@ SET jit = off
 AS $$
 DECLARE
   c_highest_id CONSTANT uuid := 'ffffffff-ffff-ffff-ffff-ffffffffffff';
-  -- Nearly all random ids, such as those of adopted tables, lie above tomorrow's UUIDv7. The day allows for a service's clock.
+  -- Search for the newest events below the UUIDv7 for tomorrow. This excludes nearly all random
+  -- IDs, such as IDs from adopted tables. The extra day allows for clock skew in services.
   c_tomorrow   CONSTANT bigint := extract(epoch FROM now() + interval '1 day') * 1000;
   c_newest_id  CONSTANT uuid := rpad(lpad(to_hex(c_tomorrow), 12, '0'), 32, 'f');
   v_start      uuid := (SELECT scan.start_id FROM event_scan AS scan);
@@ -42,8 +46,8 @@ BEGIN
     LIMIT p_rows
   );
 
-  -- A STABLE function has one snapshot, so an event that is delivered or cleaned up meanwhile does not look lost.
-  -- Each OFFSET 0 forces one lookup for each event.
+  -- A STABLE function uses one snapshot, so an event that is concurrently delivered or cleaned up
+  -- does not appear lost. Each OFFSET 0 forces one lookup per event.
   SELECT count(*), max(CAST(candidate.id AS text) COLLATE "C")
   INTO lost, next_id
   FROM (SELECT unnest(v_newest) UNION SELECT unnest(v_page)) AS candidate (id)
@@ -51,9 +55,9 @@ BEGIN
     AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate.id OFFSET 0);
 
   start_id := v_start;
-  -- The subscript yields null if the page is not full, which is at the end of the table.
+  -- At the end of the table, the page is not full, so the subscript returns null.
   next_id := COALESCE(next_id, CAST(v_page[p_rows] AS text));
-  -- A monitor with a read-only session cannot move the scan.
+  -- In a read-only session, keep the current position because the monitor cannot store a new one.
   IF current_setting('transaction_read_only') = 'on' THEN
     next_id := start_id;
   END IF;

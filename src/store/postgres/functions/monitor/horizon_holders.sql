@@ -1,7 +1,9 @@
--- Lists the oldest snapshots, which keep vacuum from removing the queue's dead rows. It never returns the text of a query.
+-- Lists the holders of old snapshots, which prevent vacuum from removing the queue's dead rows. The
+-- result never includes query text.
 --
--- Each is listed after p_min_seconds or, if its start time is unknown, after p_min_transactions. Slots and standbys have no
--- start time, and that of another user's session is hidden unless this function's owner has pg_read_all_stats.
+-- A holder is listed after p_min_seconds or, if its start time is unknown, once it's
+-- p_min_transactions old. Replication slots and standbys don't have a start time. The start time of
+-- another user's session is hidden unless this function's owner has pg_read_all_stats.
 CREATE OR REPLACE FUNCTION horizon_holders(p_min_seconds integer, p_min_transactions integer)
 RETURNS TABLE (kind text, name text, user_name text, application text, seconds bigint, transactions bigint)
 LANGUAGE plpgsql
@@ -13,7 +15,8 @@ DECLARE
   c_max_holders    CONSTANT integer := 100;
   v_aurora_readers json;
 BEGIN
-  -- Aurora's readers share the writer's storage, so they have no session on it.
+  -- Query Aurora readers separately. They share storage with the writer instance, so they have no
+  -- session on it.
   IF to_regproc('aurora_replica_status') IS NOT NULL THEN
     BEGIN
       SELECT json_object_agg(server_id, age(CAST(NULLIF(CAST(feedback_xmin AS text), '0') AS xid)))
@@ -21,7 +24,7 @@ BEGIN
       FROM aurora_replica_status()
       WHERE session_id <> 'MASTER_SESSION_ID';
     EXCEPTION WHEN OTHERS THEN
-      -- The other snapshots are still worth reporting.
+      -- Ignore the error so that the other snapshots are still reported.
       v_aurora_readers := NULL;
     END;
   END IF;
@@ -36,16 +39,17 @@ BEGIN
       xact_start,
       greatest(age(backend_xmin), age(backend_xid))
     FROM pg_stat_activity
-    -- A snapshot holds back only its own database, but a transaction that has written holds back the snapshots of all.
+    -- A snapshot affects only its own database, but a transaction that wrote data holds back the
+    -- snapshots in every database.
     WHERE (datname = current_database() OR datid IS NULL OR backend_xid IS NOT NULL)
       AND pid <> pg_backend_pid()
-      -- A running vacuum does not hold back others.
+      -- A running vacuum does not prevent other vacuums from removing rows.
       AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
     UNION ALL
     SELECT 'prepared-transaction', gid, owner, NULL, prepared, age(transaction)
     FROM pg_prepared_xacts
     UNION ALL
-    -- The catalog_xmin of a logical slot keeps only rows of the catalogue.
+    -- Ignore catalog_xmin, which retains only system catalog rows.
     SELECT 'replication-slot', CAST(slot_name AS text), NULL, NULL, NULL, age(slot.xmin)
     FROM pg_replication_slots AS slot
     UNION ALL
@@ -65,7 +69,7 @@ BEGIN
   ORDER BY holders.transactions DESC, since
   LIMIT c_max_holders;
 EXCEPTION WHEN insufficient_privilege THEN
-  -- Some administrators revoke access to these views.
+  -- Return no rows if an administrator revoked access to these views.
   RETURN;
 END $$;
 

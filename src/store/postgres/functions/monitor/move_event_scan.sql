@@ -1,4 +1,4 @@
--- Advances the cursor of find_lost_events(), unless another monitor has advanced it from p_from already.
+-- Moves the find_lost_events() cursor from p_from to p_to, unless another monitor already moved it.
 CREATE OR REPLACE FUNCTION move_event_scan(p_from text, p_to text)
 RETURNS boolean
 LANGUAGE plpgsql

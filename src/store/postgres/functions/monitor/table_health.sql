@@ -14,7 +14,7 @@ AS $$
         AND tgname = 'enqueue'
         AND tgenabled IN ('O', 'A')
     ) AS trigger_on,
-    -- Vacuum cannot remove the rows that died after this transaction began.
+    -- Vacuum cannot remove rows that were deleted after the oldest transaction started.
     (
       SELECT CAST(extract(epoch FROM clock_timestamp() - min(xact_start)) * 1000 AS bigint)
       FROM pg_stat_activity
