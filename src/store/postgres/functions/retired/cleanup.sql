@@ -1,5 +1,5 @@
--- The cleanup of earlier releases calls this until it returns 0. It is cleanup_batch() from the oldest receipt on, for as many
--- batches as it takes to delete something.
+-- Used only by earlier releases, which call it until it returns 0. It runs cleanup_batch() from the
+-- oldest receipt until a batch deletes something or no receipts remain.
 CREATE OR REPLACE FUNCTION cleanup(p_retention_seconds bigint, p_max_rows integer, OUT deleted bigint)
 LANGUAGE plpgsql
 SECURITY DEFINER

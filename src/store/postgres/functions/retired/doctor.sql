@@ -1,4 +1,5 @@
--- `outbox doctor` of earlier releases calls this. It is table_health() with a count of orphans, which reads the whole queue.
+-- Used only by `outbox doctor` in earlier releases. It's similar to table_health() but also counts
+-- orphans, which requires reading the whole queue.
 CREATE OR REPLACE FUNCTION doctor()
 RETURNS TABLE (trigger_on boolean, orphans bigint, oldest_transaction_ms bigint, dead_rows bigint)
 LANGUAGE sql
@@ -14,13 +15,13 @@ AS $$
         AND tgname = 'enqueue'
         AND tgenabled IN ('O', 'A')
     ) AS trigger_on,
-    -- An orphan is a queue row whose event was deleted by hand.
+    -- An orphan is a queue row for an event that was deleted manually.
     (
       SELECT count(*)
       FROM queue
       WHERE NOT EXISTS (SELECT 1 FROM events WHERE events.id = queue.event_id)
     ) AS orphans,
-    -- Vacuum cannot remove the rows that died after this transaction began.
+    -- Vacuum cannot remove rows that were deleted after the oldest transaction started.
     (
       SELECT CAST(extract(epoch FROM clock_timestamp() - min(xact_start)) * 1000 AS bigint)
       FROM pg_stat_activity
