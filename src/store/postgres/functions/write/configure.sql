@@ -1,6 +1,8 @@
--- Stores the destinations and routes of a deployment, and wakes the unrouted events. store_routes.sql describes the parameters.
+-- Stores a deployment's destinations and routes, and unparks the unrouted events. For the
+-- parameters, see store_routes.sql.
 --
--- It reads the whole queue. For a large one, configure.ts calls the two functions itself, with a statement for each page.
+-- This function reads the whole queue. For a large queue, configure.ts calls the two functions
+-- directly, using one statement per page.
 CREATE OR REPLACE FUNCTION configure(p_destinations text, p_routes text)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,8 +1,9 @@
--- Tells whether reroute() should move an unrouted event at p_now. An event with an ordering key is never scheduled, so it is
--- moved even if the clock has stepped back since it became due. Otherwise later events of its key would overtake it.
+-- Returns whether reroute() should move an unrouted event at p_now. Queued events with an ordering
+-- key are never scheduled, so they're moved even if the clock moved backward after they became due.
+-- Otherwise, later events with the same key would overtake them.
 --
--- The minute bounds the scan, which would otherwise read all scheduled events. The function has no SET clause, so the planner
--- inlines it into the calling statement.
+-- The one-minute limit prevents the scan from reading all scheduled events. This function omits the
+-- SET clause so that the planner can inline it.
 CREATE OR REPLACE FUNCTION is_due_for_routing(p_next_at timestamptz, p_ordering_key text, p_now timestamptz)
 RETURNS boolean
 LANGUAGE sql

@@ -1,6 +1,7 @@
--- Moves one batch of unrouted events to where the routes say now. They keep their order (seq) and their age (due_at). An event
--- that still has no route sleeps until the next configure(), so it is examined once. reroute_horizon() keeps newer events from
--- overtaking those of later batches.
+-- Moves one batch of unrouted events to the destinations that the current routes specify. The
+-- events keep their order (seq) and age (due_at). If an event still has no route, it's parked until
+-- the next configure() so that it's examined only once. reroute_horizon() prevents newer events
+-- from overtaking the events in later batches.
 CREATE OR REPLACE FUNCTION reroute()
 RETURNS void
 LANGUAGE plpgsql
@@ -21,7 +22,8 @@ BEGIN
   PERFORM hold_key_floors();
   v_now := clock_timestamp();
 
-  -- Rows are addressed by ctid, which the destination lock keeps valid, so stale statistics have no join to get wrong.
+  -- Address rows by ctid so that stale statistics cannot cause a bad join plan. The destination
+  -- lock keeps the ctids valid.
   WITH batch AS MATERIALIZED (
     SELECT q.ctid AS row_id, q.*
     FROM queue q
@@ -47,7 +49,8 @@ BEGIN
     WHERE r.target <> ''
     ON CONFLICT DO NOTHING
   ),
-  -- A replay knows by this receipt that it has taken the event, and that its discard is no longer its last outcome here.
+  -- Record a receipt so that this replay does not select the event again. The receipt also
+  -- supersedes an earlier discard as the latest outcome in this queue.
   recorded AS (
     INSERT INTO receipts (event_id, destination, at, outcome, attempts, replay_id, seq, event_type, ordering_key)
     SELECT DISTINCT r.event_id, r.destination, v_now, 'rerouted', 0, r.replay_id, r.seq, r.event_type, r.ordering_key
@@ -63,7 +66,7 @@ BEGIN
   INTO v_moved, v_unrouted, v_targets, v_keys
   FROM routed r;
 
-  -- The events may have arrived below the floors of their keys.
+  -- Delete the key floors at the targets because the events might have arrived below them.
   DELETE FROM key_floors f
   WHERE f.destination = ANY (v_targets)
     AND f.ordering_key = ANY (v_keys);

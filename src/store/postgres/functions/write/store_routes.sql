@@ -1,7 +1,9 @@
--- Stores the destinations and routes of a deployment. The same transaction must call wake_unrouted() for the whole queue.
+-- Stores a deployment's destinations and routes. The same transaction must call wake_unrouted() for
+-- the whole queue.
 --
--- p_destinations is a JSON array of {"name", "target"}. p_routes is a JSON array of {"eventType", "to", "skips"}, in which
--- "eventType" is a LIKE pattern and "to" is an array of names. The first route that matches an event's type applies.
+-- p_destinations is a JSON array of {"name", "target"}. p_routes is a JSON array of {"eventType",
+-- "to", "skips"}, where "eventType" is a LIKE pattern and "to" is an array of destination names. An
+-- event uses the first route that matches its type.
 CREATE OR REPLACE FUNCTION store_routes(p_destinations text, p_routes text)
 RETURNS void
 LANGUAGE plpgsql
@@ -10,7 +12,7 @@ AS $$
 BEGIN
   PERFORM require_read_committed();
 
-  -- Without the destination locks, a concurrent reroute() would miss the new routes.
+  -- Lock every destination. Otherwise, a concurrent reroute() would miss the new routes.
   PERFORM
   FROM destinations
   ORDER BY name

@@ -1,10 +1,11 @@
--- Wakes the unrouted events in a range of ids, so that reroute() tries the routes again. A null bound leaves the range open.
--- The lock keeps reroute() from putting any event to sleep until the transaction ends.
+-- Unparks the unrouted events in a range of IDs so that reroute() checks their routes again. A null
+-- bound leaves that side of the range open. The destination lock prevents reroute() from parking
+-- any events for the rest of the transaction.
 CREATE OR REPLACE FUNCTION wake_unrouted(p_after uuid, p_through uuid)
 RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- A plan for the actual values drops the conditions of open bounds.
+-- Plan with the actual values so that conditions for null bounds are optimized away.
 SET plan_cache_mode = force_custom_plan
 AS $$
 DECLARE
@@ -15,8 +16,9 @@ BEGIN
   WHERE name = c_unrouted
   FOR UPDATE;
 
-  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
-  -- where later events of its key would overtake it.
+  -- Queued events with an ordering key are never scheduled, so also include any that are not due
+  -- because the clock moved backward. If they waited here, later events with the same key would
+  -- overtake them at the destination.
   UPDATE queue
   SET next_at = CASE WHEN ordering_key IS NULL THEN due_at ELSE least(due_at, clock_timestamp()) END
   WHERE (p_after IS NULL OR event_id > p_after)
