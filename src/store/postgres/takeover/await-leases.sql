@@ -1,4 +1,5 @@
--- Removes the shards once no lease is left. Without its shard, a late claim, renewal or settlement changes nothing.
+-- Deletes the shards once no active leases remain. Without its shard, a late claim, renewal or
+-- settlement has no effect.
 LOCK TABLE {{old}}.outbox_shard IN EXCLUSIVE MODE;
 
 DELETE FROM {{old}}.outbox_shard

@@ -1,9 +1,10 @@
--- Copies a batch of the audit log. A row keeps its id unless the new log has already passed that id.
+-- Copies one batch of the audit log. Each entry keeps its ID unless the new log already reached
+-- that ID.
 LOCK TABLE audit IN SHARE ROW EXCLUSIVE MODE;
 
 DO $$
 DECLARE
-  -- One row can name thousands of events.
+  -- Keep batches small because one entry can list thousands of events.
   c_batch_rows CONSTANT integer := 50;
   c_sequence CONSTANT text := pg_get_serial_sequence('audit', 'id');
   v_entry record;
@@ -13,7 +14,7 @@ BEGIN
   FOR v_entry IN
     SELECT entry.*, derived.request
     FROM {{old}}.outbox_audit AS entry
-    -- The request id is derived from the row, so it tells whether the row has been copied.
+    -- Derive the request ID from the entry so that it shows whether the entry was already copied.
     CROSS JOIN LATERAL (
       SELECT CAST(left(encode(sha256(int8send(entry.id) || timestamptz_send(entry.at)), 'hex'), 32) AS uuid) AS request
     ) AS derived

@@ -1,4 +1,5 @@
--- Copies a batch of the events that were written to the new schema before the takeover began. Usually there are none.
+-- Copies one batch of the events written to the new schema before the takeover started. They're
+-- copied to the old table, which later replaces the new one. Usually there are none.
 DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 2000;
@@ -17,7 +18,7 @@ BEGIN
       WHERE id >= v_from
       ORDER BY id
       LIMIT c_batch_rows
-      -- The lock keeps cleanup from deleting an event whose copy it cannot see yet.
+      -- Lock the events so that cleanup cannot delete one before its copy is visible.
       FOR KEY SHARE
     ) AS locked
   ) AS measured

@@ -1,5 +1,7 @@
--- Copies a batch of the rows that were recorded before the tables were linked.
--- The timeout is shorter than deadlock_timeout, so a deadlock aborts this batch and not a consumer's transaction.
+-- Copies one batch of the inbox rows recorded before the tables were linked.
+--
+-- The lock timeout is shorter than the default deadlock_timeout, so a deadlock aborts this batch
+-- instead of a consumer's transaction.
 SET LOCAL lock_timeout = '200ms';
 
 DO $$

@@ -1,15 +1,19 @@
--- Copies the oldest rows of the old queue to the new one. Within a key, seq follows the commits, so no batch skips an event.
--- The rows are parked in the far future, because a relay cannot read their events before the table has moved.
+-- Copies the oldest rows from the old queue to the new queue. Within a key, seq follows commit
+-- order, so a batch never skips an earlier event.
+--
+-- The rows are parked with a next_at in the far future because relays can't read their events until
+-- the table is moved.
 DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 5000;
 BEGIN
-  -- These rows get their seq without the locks of their keys.
+  -- Prevent key floors from being raised because these rows get their seq without the key locks.
   PERFORM hold_key_floors();
 
   WITH oldest AS (
     SELECT head.event_id
-    -- Only the primary key (shard, lane, seq) has the order, so each shard and lane is read by itself.
+    -- Read each shard and lane separately because only the primary key (shard, lane, seq) provides
+    -- the order.
     FROM generate_series(0, 15) AS shards (shard)
     CROSS JOIN generate_series(0, 3) AS lanes (lane)
     CROSS JOIN LATERAL (
@@ -43,7 +47,8 @@ BEGIN
     )
     SELECT
       delivery.event_id,
-      -- An event without a route stays where it was last tried, so that it still blocks its key once routes are recorded.
+      -- If an event has no route, keep it at the destination of its last attempt so that it still
+      -- blocks its key after routes are configured.
       COALESCE(NULLIF(route.destination, ''), delivery.last_destination, ''),
       delivery.new_seq,
       CASE WHEN delivery.failed_at IS NULL THEN {{parked}} END,
@@ -52,7 +57,8 @@ BEGIN
       delivery.failed_at,
       CASE
         WHEN delivery.blocks_key THEN delivery.ordering_key
-        -- Neither a failed event that was released or skipped nor a scheduled event blocks its key.
+        -- Clear the key for scheduled events and for failed events that were released or skipped.
+        -- Neither kind blocks later events.
         WHEN delivery.failed_at IS NULL AND delivery.retry_at IS NULL THEN delivery.ordering_key
         WHEN delivery.retry_at <> delivery.due_at THEN delivery.ordering_key
       END,
@@ -61,14 +67,15 @@ BEGIN
       delivery.attempts,
       delivery.attempts,
       COALESCE(delivery.failed_at, CASE WHEN delivery.attempts > 0 THEN now() END),
-      -- reroute() skips suspects, so one without a destination would never get one.
+      -- Reset the crash count for unrouted events. reroute() skips suspects, so they would never
+      -- get a destination.
       CASE WHEN route.destination = '' AND delivery.last_destination IS NULL THEN 0 ELSE delivery.starts END,
-      -- The id of a replay keeps a FIFO queue from dropping the message as a duplicate.
+      -- A replay ID prevents a FIFO queue from dropping the message as a duplicate.
       CASE WHEN delivery.replays > 0 THEN gen_random_uuid() END,
       delivery.last_error_code,
       delivery.last_error
     FROM numbered AS delivery
-    -- OFFSET 0 keeps this an index lookup. A hash join would read all events for each batch.
+    -- OFFSET 0 forces an index lookup. A hash join would read all events for each batch.
     LEFT JOIN LATERAL (SELECT event_type FROM {{old}}.outbox WHERE id = delivery.event_id OFFSET 0) AS event ON true
     CROSS JOIN LATERAL destinations_of(COALESCE(event.event_type, ''), delivery.destination) AS route
     ON CONFLICT DO NOTHING

@@ -1,4 +1,4 @@
--- Copies a batch of the receipts that were written before the takeover began.
+-- Copies one batch of the receipts written before the takeover started.
 DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 10000;

@@ -1,4 +1,5 @@
--- Finds the outboxes and inboxes of format 1 in the catalogue. A table that only has the name is not one of them.
+-- Finds format 1 outboxes and inboxes in the system catalog. It also checks their structure so that
+-- unrelated tables with the same name are ignored.
 WITH relations AS (
   SELECT pg_class.oid, CAST(nspname AS text) AS schema_name, CAST(relname AS text) AS name, relkind, relowner
   FROM pg_class

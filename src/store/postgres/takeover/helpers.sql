@@ -1,14 +1,17 @@
--- These procedures exist only while a step runs: sql-files.ts creates and drops them in the step's own statement.
+-- These procedures exist only while a step runs. sql-files.ts creates and drops them within the
+-- step's statement.
 
--- Locks tables exclusively. Writers queue up behind the request, so it gives up after 900 ms in all and the step is retried.
--- That is less than the default deadlock_timeout, so a deadlock aborts the step and not a service's transaction.
+-- Locks tables exclusively. Writers queue up behind the lock request, so it times out after a total
+-- of 900 ms, and the step is retried. This is shorter than the default deadlock_timeout, so a
+-- deadlock aborts the step instead of a service's transaction.
 CREATE PROCEDURE {{new}}.takeover_lock(VARIADIC p_tables text[])
 LANGUAGE plpgsql AS $$
 DECLARE
   v_table text;
   v_until timestamptz;
 BEGIN
-  -- This mode blocks no writer, so it can wait long enough for autovacuum to give way.
+  -- This lock mode does not block writers, so it can wait long enough for autovacuum to be
+  -- canceled.
   EXECUTE format('LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE', array_to_string(p_tables, ', '));
 
   v_until := clock_timestamp() + interval '900 milliseconds';
@@ -19,7 +22,8 @@ BEGIN
   SET LOCAL lock_timeout = '50ms';
 END $$;
 
--- Grants on p_to what is granted on p_from, on the whole relation and on single columns, to the roles that match p_roles.
+-- Copies the table and column privileges from p_from to p_to, for the roles that match the p_roles
+-- regular expression.
 CREATE PROCEDURE {{new}}.takeover_copy_grants(p_from regclass, p_to regclass, p_roles text DEFAULT '')
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -48,14 +52,16 @@ BEGIN
       v_grant.privilege_type, v_grant.column_list, p_to, v_grant.role_name,
       CASE WHEN v_grant.is_grantable THEN 'WITH GRANT OPTION' END
     );
-    -- Whoever could use the old name can also use the new one, which the current libraries write to.
+    -- If a role can use the old schema, let it use the new schema, which the current libraries
+    -- write to.
     IF v_grant.grantee <> 0 AND has_schema_privilege(v_grant.grantee, to_regnamespace('{{old}}'), 'USAGE') THEN
       EXECUTE format('GRANT USAGE ON SCHEMA {{new}} TO %s', v_grant.role_name);
     END IF;
   END LOOP;
 END $$;
 
--- Gives a new view the grants of the table that it stands for, and none from ALTER DEFAULT PRIVILEGES.
+-- Copies a table's privileges to the view that replaces it, and removes any privileges that the
+-- view received from ALTER DEFAULT PRIVILEGES.
 CREATE PROCEDURE {{new}}.takeover_grant_view(p_table regclass, p_view regclass)
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -73,7 +79,8 @@ BEGIN
   CALL {{new}}.takeover_copy_grants(p_table, p_view);
 END $$;
 
--- Runs statements that give the name of p_table to another relation, and makes the views on p_table follow the name.
+-- Runs statements that transfer the name of p_table to another relation. Views that depend on
+-- p_table are redefined to use that relation.
 CREATE PROCEDURE {{new}}.takeover_replace(p_table regclass, VARIADIC p_statements text[])
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -98,7 +105,7 @@ BEGIN
   END LOOP;
 END $$;
 
--- Replaces the body of a function of format 1, and keeps its signature and grants.
+-- Replaces the body of a format 1 function, preserving its signature and grants.
 CREATE PROCEDURE {{new}}.takeover_replace_body(p_function regproc, p_body text)
 LANGUAGE plpgsql AS $$
 BEGIN

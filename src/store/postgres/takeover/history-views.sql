@@ -1,4 +1,5 @@
--- The manual of format 1 has SQL that reads these two tables. They are kept under other names, and views take their place.
+-- The format 1 manual includes SQL that reads these two tables. Rename the tables and replace them
+-- with views so that this SQL keeps working.
 CALL takeover_replace(
   '{{old}}.outbox_receipt',
   'ALTER TABLE {{old}}.outbox_receipt RENAME TO outbox_receipt_format1',

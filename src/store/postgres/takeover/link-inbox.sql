@@ -1,5 +1,8 @@
--- Keeps outbox_inbox and inbox equal, so that an event recorded in one conflicts in the other.
--- Old and new consumers both insert into inbox first. Two that race for one event therefore wait there and cannot deadlock.
+-- Keeps outbox_inbox and inbox in sync so that an event recorded in one table causes a conflict in
+-- the other.
+--
+-- Both old and new consumers insert into inbox first. If two consumers race for the same event, one
+-- waits there, so they can't deadlock.
 CALL takeover_lock('{{old}}.outbox_inbox', 'inbox');
 
 CREATE OR REPLACE FUNCTION {{old}}.outbox_inbox_mirror()
@@ -17,7 +20,8 @@ BEGIN
     WHEN 'INSERT outbox_inbox' THEN
       INSERT INTO inbox (event_id, handled_at) VALUES (NEW.event_id, NEW.handled_at) ON CONFLICT DO NOTHING;
       IF NOT FOUND THEN
-        -- The caller must meet a real conflict. Skipping its row would hide the duplicate from an INSERT without ON CONFLICT.
+        -- Insert the row here so that the caller gets a real conflict. Skipping the row instead
+        -- would hide the duplicate from an INSERT without ON CONFLICT.
         INSERT INTO {{old}}.outbox_inbox (event_id) VALUES (NEW.event_id) ON CONFLICT DO NOTHING;
       END IF;
     WHEN 'INSERT inbox' THEN
@@ -52,7 +56,8 @@ CREATE TRIGGER outbox_inbox_mirror_truncate
 AFTER TRUNCATE ON {{old}}.outbox_inbox
 EXECUTE FUNCTION {{old}}.outbox_inbox_mirror();
 
--- The conditions are always true. They make the triggers depend on the old table, so DROP TABLE ... CASCADE removes them with it.
+-- The WHEN conditions are always true. They make the triggers depend on the old table so that DROP
+-- TABLE ... CASCADE also removes them.
 CREATE TRIGGER outbox_inbox_mirror
 AFTER INSERT OR DELETE ON inbox
 FOR EACH ROW

@@ -1,4 +1,5 @@
--- Gives a local database the names of format 1, for test suites that start a fresh stack and run the SQL of that release.
+-- Adds the format 1 names to a local database. This supports test suites that start a new stack and
+-- run SQL written for that release.
 CREATE SCHEMA IF NOT EXISTS {{old}};
 GRANT USAGE ON SCHEMA {{old}} TO PUBLIC;
 

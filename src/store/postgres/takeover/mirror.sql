@@ -1,11 +1,13 @@
--- Installs triggers that keep the copies current, so that the large tables can be copied while everything still runs.
--- Receipts are copied to the new schema. Events that the new schema already has are copied to the old table, which replaces it.
+-- Installs triggers that keep the copies up to date so that large tables can be copied while the
+-- outbox is in use. Receipts are copied to the new schema. Events in the new schema are copied to
+-- the old table, which later replaces the new events table.
 CALL takeover_lock('{{old}}.outbox_receipt', 'receipts', 'events', '{{old}}.outbox');
 
 CREATE FUNCTION {{old}}.outbox_takeover_copy_receipts(p_ids uuid[])
 RETURNS void
 LANGUAGE sql
--- This and FILTER make each discard a lookup in audit_events. Any other plan reads the audit log for each of them.
+-- Together with FILTER, this setting forces a lookup in the audit_events index for each discarded
+-- event. Any other plan would read the whole audit log each time.
 SET enable_seqscan = off
 SET search_path FROM CURRENT AS $$
   INSERT INTO receipts (
@@ -25,13 +27,14 @@ SET search_path FROM CURRENT AS $$
       (SELECT max(id) FILTER (WHERE action = 'discard') FROM audit WHERE event_ids @> ARRAY[receipt.event_id])
     END
   FROM {{old}}.outbox_receipt AS receipt
-  -- OFFSET 0 keeps this an index lookup. A hash join would read all events for each batch.
+  -- OFFSET 0 forces an index lookup. A hash join would read all events for each batch.
   LEFT JOIN LATERAL (SELECT * FROM {{old}}.outbox WHERE id = receipt.event_id OFFSET 0) AS event ON true
   WHERE receipt.event_id = ANY (p_ids)
   ON CONFLICT DO NOTHING
 $$;
 
--- If two different events have the same idempotency key, both are kept and the key stays with the one in the old table.
+-- Copies events to the old table. If two different events have the same idempotency key, both are
+-- kept, but only the event that was already in the old table keeps the key.
 CREATE FUNCTION {{old}}.outbox_takeover_copy_events(p_events anyarray)
 RETURNS void
 LANGUAGE plpgsql
@@ -56,7 +59,7 @@ BEGIN
   PERFORM set_config('outbox.mirroring', '', true);
 END $$;
 
--- A copied event is in the new queue already.
+-- Recreate the trigger so that it skips copied events, which are already in the new queue.
 DROP TRIGGER outbox_enqueue ON {{old}}.outbox;
 CREATE TRIGGER outbox_enqueue
 AFTER INSERT ON {{old}}.outbox
@@ -77,7 +80,8 @@ BEGIN
     WHEN 'INSERT outbox_receipt' THEN PERFORM {{old}}.outbox_takeover_copy_receipts(ARRAY[NEW.event_id]);
     WHEN 'INSERT events' THEN PERFORM {{old}}.outbox_takeover_copy_events(ARRAY[NEW]);
     WHEN 'DELETE events' THEN v_deleted := OLD.id;
-    -- Cleanup deletes a copied receipt that is past retention. Without it, its event would look undelivered.
+    -- If cleanup deletes a copied receipt, also delete its event from the old table. Otherwise, the
+    -- event would appear undelivered.
     WHEN 'DELETE receipts' THEN v_deleted := OLD.event_id;
   END CASE;
 

@@ -1,8 +1,9 @@
--- Puts the old table in the place of events, and a view in the place of the old table. This changes only the catalogue.
+-- Replaces the events table with the old outbox table, and creates a view under the old name. This
+-- changes only the system catalog and doesn't copy any rows.
 DROP FUNCTION {{old}}.outbox_takeover_mirror CASCADE;
 DROP FUNCTION {{old}}.outbox_takeover_copy_events, {{old}}.outbox_takeover_copy_receipts;
 DROP TRIGGER outbox_enqueue ON {{old}}.outbox;
--- This is the last function through which the old roles could read payloads.
+-- Disable the last function that lets the old roles read payloads.
 CALL takeover_replace_body('{{old}}.outbox_payload_chunks', 'RETURN');
 CALL takeover_copy_grants('events', '{{old}}.outbox');
 
@@ -17,7 +18,8 @@ DECLARE
   v_defaults text[];
   v_statement text;
 BEGIN
-  -- The definitions are read from the table that the migrator installed, and applied when the old table has its name.
+  -- Read the definitions from the table that the migrator installed. They are applied after the old
+  -- table takes over its name.
   v_constraints := ARRAY(
     SELECT CASE
       WHEN twin.oid IS NOT NULL THEN format('ALTER TABLE events RENAME CONSTRAINT %I TO %I', twin.conname, wanted.conname)
@@ -34,7 +36,8 @@ BEGIN
       AND wanted.conname NOT IN (SELECT conname FROM pg_constraint WHERE conrelid = c_old)
   );
 
-  -- The search indexes of a larger table are built after the commit, without blocking writers.
+  -- Build the search indexes now only if the table is small. For a larger table, they are built
+  -- after the commit, without blocking writers.
   v_indexes := ARRAY['ALTER INDEX IF EXISTS outbox_idempotency_key RENAME TO events_idempotency_key'] || ARRAY(
     SELECT pg_get_indexdef(indexrelid)
     FROM pg_index
@@ -70,14 +73,15 @@ BEGIN
     'ALTER TABLE {{old}}.outbox SET SCHEMA {{new}}',
     'ALTER TABLE {{new}}.outbox RENAME TO events'
   );
-  -- The old table holds a copy of each of its rows.
+  -- This is safe because all of its rows were copied to the old table.
   DROP TABLE events_replaced;
 
   FOREACH v_statement IN ARRAY v_constraints || v_indexes || v_triggers || v_defaults LOOP
     EXECUTE v_statement;
   END LOOP;
 
-  -- A view reads with the permissions of its owner, who may not be the user that installed the new schema.
+  -- A view uses the privileges of its owner, who might not be the user that installed the new
+  -- schema.
   EXECUTE format(
     'GRANT SELECT ON queue, receipts, audit, destinations TO %s',
     (SELECT CAST(relowner AS regrole) FROM pg_class WHERE oid = to_regclass('{{old}}.outbox_status'))

@@ -1,14 +1,16 @@
--- Lists what the takeover would break or lose, each with its cure. It also runs before the new schema exists.
+-- Lists everything that the takeover would break or lose, along with the fix. This query must also
+-- work before the new schema exists.
 WITH tables AS (
   SELECT
     to_regclass('{{old}}.outbox') AS old_events,
     to_regclass('{{new}}.events') AS new_events,
     to_regclass('{{old}}.outbox_receipt') AS receipts,
     to_regclass('{{old}}.outbox_audit') AS audit
-  -- Another migrator may have moved the table in the meantime.
+  -- Return no rows if another migrator already moved the table.
   WHERE (SELECT relkind FROM pg_class WHERE oid = to_regclass('{{old}}.outbox')) <> 'v'
 ),
--- These tables give their names to other relations. What depends on the old table of events moves with that table.
+-- Find the objects that depend on the tables being replaced. Objects that depend on the old outbox
+-- table aren't affected because they move with it.
 dependents AS (
   SELECT pg_depend.*, reader.oid AS view_oid, reader.relkind
   FROM tables

@@ -1,4 +1,5 @@
--- The view of format 1, over today's tables. It has one row for each event: that of the destination that is furthest behind.
+-- Redefines the format 1 status view using the current tables. It has one row per event, which
+-- describes the destination that's furthest behind.
 CREATE OR REPLACE VIEW {{old}}.outbox_status AS
 SELECT
   event.id,
@@ -21,7 +22,8 @@ SELECT
     WHEN queued.due_at > statement_timestamp() THEN 'scheduled'
     WHEN queued.next_at > statement_timestamp() THEN 'backing off'
     WHEN queued.next_at IS NULL AND queued.destination <> '' THEN 'held by key'
-    -- The view cannot call destination_mode(), because its readers may have no privilege other than SELECT on it.
+    -- Avoid calling destination_mode() because readers might have only the SELECT privilege on this
+    -- view.
     WHEN target.configured IS NOT TRUE OR target.paused_until > statement_timestamp()
       THEN 'held by destination:' || queued.destination
     ELSE 'ready'

@@ -1,10 +1,10 @@
--- From here on there is no way back. An old function that starts reads this version and refuses to run.
+-- This step is irreversible. Old Lambda functions check this version when they start and won't run.
 UPDATE {{old}}.outbox_meta SET min_relay_version = '0.2.0';
 
--- A relay that is running finds nothing more to claim, and can still settle what it has in flight.
+-- Running relays can't claim more events, but they can still settle their leased events.
 CALL takeover_replace_body('{{old}}.outbox_claim', 'RETURN');
 
--- The old command line must neither change the old queue nor report it as empty.
+-- Make the old CLI fail so that it can't change the old queue or report it as empty.
 DO $$
 DECLARE
   c_message CONSTANT text := 'this outbox was taken over by schema {{new}}: use release 0.2.0 or later';
@@ -15,6 +15,7 @@ BEGIN
   END LOOP;
 END $$;
 
--- Rows move here when they are copied to the new queue. The table inherits, so outbox_status still shows them.
+-- Rows move to this table when they're copied to the new queue. It inherits from the old queue so
+-- that outbox_status still shows them.
 CREATE TABLE {{old}}.outbox_takeover_copied (PRIMARY KEY (seq, event_id)) INHERITS ({{old}}.outbox_delivery);
 CREATE INDEX ON {{old}}.outbox_takeover_copied (event_id);

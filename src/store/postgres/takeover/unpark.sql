@@ -1,9 +1,10 @@
--- Lets relays claim a batch of the parked rows. Until then, newer events of the same key wait behind them.
+-- Unparks one batch of the copied rows so that relays can claim them. Until then, newer events with
+-- the same key wait behind them.
 DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 5000;
 BEGIN
-  -- Whoever changes a queue takes its destination lock first.
+  -- Any change to a queue requires its destination lock.
   PERFORM FROM destinations ORDER BY name FOR UPDATE;
 
   WITH batch AS (
@@ -12,11 +13,12 @@ BEGIN
     RETURNING event_id, retry_at
   )
   UPDATE queue
-  -- An event without a route is due at once, so that it is routed before the later events of its key.
+  -- Ignore the retry delay for an unrouted event so that it is routed before later events with the
+  -- same key.
   SET next_at = COALESCE(CASE WHEN queue.destination <> '' THEN batch.retry_at END, queue.due_at)
   FROM batch
   WHERE queue.event_id = batch.event_id
-    -- IS TRUE hides the value from the statistics, which have not seen the parked rows.
+    -- IS TRUE stops the planner from using the statistics, which do not include the parked rows.
     AND (queue.next_at = {{parked}}) IS TRUE;
 
   UPDATE {{progress}} SET resume_at = (SELECT min(seq) FROM {{old}}.outbox_takeover_copied);

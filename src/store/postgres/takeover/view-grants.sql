@@ -1,5 +1,6 @@
--- Makes the grants of the outbox's roles on the views follow those on today's tables. Every migration runs this, because a
--- restore can lose grants, and because the views must not stay open to shared roles that were shut out.
+-- Copies the outbox roles' privileges from the current tables to the format 1 views. Every
+-- migration runs this file because a restore can lose grants, and because disabled shared roles
+-- must also lose access to the views.
 DO $$
 DECLARE
   c_shared_roles CONSTANT text := 'outbox_writer, outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator';
