@@ -1,14 +1,16 @@
--- Returns the event id for a row of an adopted table. A UUID stays as it is, and any other id gives a UUID of version 8.
--- A row without an id gets a random one.
+-- Returns the event ID for a row in an adopted table. A UUID is used as is, and any other ID is
+-- hashed to a version 8 UUID. A row without an ID gets a random UUID.
 --
--- The hash covers the content too, because a table reuses its ids after TRUNCATE, and consumers would skip those events.
+-- The hash includes the row's content because a table can reuse its IDs after TRUNCATE. Consumers
+-- would otherwise skip the new events as duplicates.
 CREATE OR REPLACE FUNCTION adopted_event_id(p_source text, p_source_id text, p_event_type text, p_payload text)
 RETURNS uuid
 LANGUAGE plpgsql
 AS $$
 DECLARE
   c_uuid     CONSTANT text := '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{32})$';
-  -- Any other encoding might lack a character.
+  -- Use the database encoding because converting to another encoding could fail for some
+  -- characters.
   v_encoding name := getdatabaseencoding();
   v_hash     text;
 BEGIN

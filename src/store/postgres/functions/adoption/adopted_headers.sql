@@ -1,4 +1,5 @@
--- Adds the header source-id to a JSON object, whose own text stays as it is. Of two equal names, readers take the last.
+-- Appends the source-id header to a JSON object without reformatting the existing text. If the
+-- object already has that header, readers use the last occurrence.
 CREATE OR REPLACE FUNCTION adopted_headers(p_headers text, p_source_id text)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,7 +1,9 @@
--- Returns why `events` would refuse a row of an adopted table, or null. The reason begins with a column, and quotes no value.
+-- Returns the reason that the events table would reject a row from an adopted table, or null if the
+-- row is valid. The reason starts with a column name and never quotes a value.
 --
--- Catching the error of the INSERT would give each row a subtransaction with an id, and more than 64 of those in a transaction
--- slow down the whole server. This block writes nothing, so it gets no id.
+-- Catching the error from the INSERT instead would assign a subtransaction ID to each row, and more
+-- than 64 of those in one transaction slow down the whole server. The exception block here doesn't
+-- write anything, so it doesn't get an ID.
 CREATE OR REPLACE FUNCTION find_row_problem(p_row refused_rows)
 RETURNS text
 LANGUAGE plpgsql
@@ -33,7 +35,7 @@ BEGIN
     RETURN v_problem;
   END IF;
 
-  -- Each step first notes the reason that applies if its cast fails.
+  -- Before each cast, set the reason to return if that cast fails.
   BEGIN
     v_problem := 'payload is not JSON';
     IF json_typeof(CAST(p_row.payload AS json)) = 'string' THEN

@@ -1,7 +1,11 @@
--- The second trigger on an adopted table. It forwards the row that the first has mapped and left in a setting.
+-- The second trigger on an adopted table. It forwards the row that the first trigger mapped and
+-- stored in a setting.
 --
--- Only the first trigger touches the row, and it has the service's privileges. So no cast or function of the table's owner ever
--- runs with ours. Installed triggers outlive releases: the setting's JSON may gain fields, but none may change its meaning.
+-- Only the first trigger accesses the original row, and it runs with the service's privileges. This
+-- ensures that the table owner's casts and functions never run with the outbox owner's privileges.
+--
+-- Installed triggers outlive releases. You can add fields to the setting's JSON, but don't change
+-- the meaning of existing fields.
 CREATE OR REPLACE FUNCTION forward_row()
 RETURNS trigger
 LANGUAGE plpgsql
@@ -27,8 +31,8 @@ BEGIN
   END IF;
 
   IF v_mapped.is_moving AND v_row.ordering_key IS NOT NULL THEN
-    -- The row must not overtake the pending rows of its key.
-    -- send_row.sql explains the loop.
+    -- Hold the row during a backfill so that it cannot overtake pending rows with the same key. For
+    -- an explanation of the loop, see send_row.sql.
     LOOP
       INSERT INTO held_rows (
         source, source_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers,
@@ -45,7 +49,7 @@ BEGIN
   ELSE
     v_ignored := send_row(v_row, 'new');
 
-    -- The backfill must not take this row for a pending one.
+    -- Record the row as sent so that the backfill does not treat it as pending.
     WHILE v_mapped.is_moving LOOP
       INSERT INTO held_rows (source, source_id, is_sent)
       VALUES (v_row.source, v_row.source_id, true)
@@ -54,8 +58,9 @@ BEGIN
     END LOOP;
   END IF;
 
-  -- Drivers read the new row's id with lastval(), which our sequences have changed. It returns this session's latest value of
-  -- the sequence that nextval() was last called on.
+  -- Restore lastval(), which drivers use to read the ID of the new row and which the outbox
+  -- sequences changed. It returns the latest value in this session for the sequence most recently
+  -- passed to nextval(), so both calls are required.
   IF v_mapped.last_value IS NOT NULL THEN
     v_ignored := nextval('kept_lastval');
     v_ignored := setval('kept_lastval', v_mapped.last_value);

@@ -1,6 +1,8 @@
--- Locks the ordering key of a row that `outbox adopt` sends. Unless p_may_wait, it fails with 55P03 if a service holds the key.
+-- Locks the ordering key for a row that `outbox adopt` is sending. If a service holds the key and
+-- p_may_wait is false, this function fails with SQLSTATE 55P03.
 --
--- A batch that holds a key must not wait for another, because the service could be chosen as the victim of their deadlock.
+-- A batch that already holds a key must not wait for another. That could cause a deadlock, and
+-- PostgreSQL might abort the service's transaction to resolve it.
 CREATE OR REPLACE FUNCTION lock_moved_key(p_key text, p_may_wait boolean)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -14,12 +16,14 @@ BEGIN
     RETURN false;
   END IF;
 
-  -- A cancellation cannot come between two calls of one expression, so the session never keeps the lock.
+  -- A query cannot be canceled between two calls in one expression, so the session never keeps the
+  -- lock.
   IF NOT p_may_wait AND NOT (pg_try_advisory_lock(c_lock) AND pg_advisory_unlock(c_lock)) THEN
     RAISE lock_not_available USING MESSAGE = 'an open transaction holds the ordering key of a row';
   END IF;
 
-  -- Here the caller's lock_timeout limits the wait for a bulk writer. The trigger enqueue would wait five seconds.
+  -- Lock the key here so that the lock_timeout of the caller limits any wait for a bulk writer. The
+  -- enqueue trigger would wait for five seconds.
   PERFORM lock_ordering_keys(c_outbox, ARRAY[p_key]);
   RETURN true;
 END $$;

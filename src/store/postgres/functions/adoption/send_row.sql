@@ -1,13 +1,17 @@
--- Writes the event for a row of an adopted table, or stores the row as refused. Returns 'sent', 'duplicate' or the reason.
+-- Writes the event for a row from an adopted table. If the row is invalid, it's stored in
+-- refused_rows instead. Returns 'sent', 'duplicate' or the reason that the row is invalid. If p_row
+-- already has a reason, the row is treated as invalid without being checked.
 --
--- p_origin is 'new' for a row that was just inserted, 'held' for one that waited for a backfill, 'pending' for one that is being
--- backfilled and may have been sent before, and 'refused' for one that is stored already.
--- A reason in p_row refuses the row without a check.
+-- p_origin specifies where the row came from:
+--   new       It was just inserted.
+--   held      It was held during a backfill.
+--   pending   It's being backfilled and might have been sent before.
+--   refused   It's already stored in refused_rows.
 CREATE OR REPLACE FUNCTION send_row(p_row refused_rows, p_origin text)
 RETURNS text
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- This is the zone of a time without an offset.
+-- Interpret timestamps without an offset as UTC.
 SET timezone = 'UTC'
 AS $$
 DECLARE
@@ -52,14 +56,15 @@ BEGIN
     ORDER BY idempotency_key = p_row.idempotency_key DESC NULLS LAST
     LIMIT 1;
 
-    -- Cleanup has just deleted the other event.
+    -- Retry the INSERT if cleanup just deleted the conflicting event.
     CONTINUE WHEN NOT FOUND;
 
     IF p_origin IN ('new', 'held')
       AND (v_twin.idempotency_key = p_row.idempotency_key) IS NOT TRUE
       AND replace(CAST(v_id AS text), '-', '') IS DISTINCT FROM replace(lower(p_row.source_id), '-', '')
     THEN
-      -- The table has reused an id that is no UUID, so this is another event with the same content.
+      -- The table reused an ID that is not a UUID, so this is a separate event with the same
+      -- content.
       v_id := gen_random_uuid();
     ELSIF (v_twin.event_type, v_twin.payload) = (p_row.event_type, p_row.payload)
       AND (v_twin.aggregate_id, v_twin.destination) IS NOT DISTINCT FROM (p_row.aggregate_id, p_row.destination)
@@ -79,7 +84,8 @@ BEGIN
   END IF;
 
   IF p_origin <> 'refused' THEN
-    -- Logical replication copies rows but not sequences, so until the next migration an id may be in use.
+    -- Retry until an unused ID is found. Logical replication copies rows but not sequences, so the
+    -- next ID might be in use until a migration restores the sequence.
     LOOP
       INSERT INTO refused_rows (
         source, source_id, event_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination,

@@ -1,6 +1,8 @@
--- Writes an event to the feed as the same record that the relay would write, and returns true. It returns false, and writes
--- nothing, if the event is too large or too unusual to be encoded here.
--- p_event is a row of events, and p_settings a row of debezium_destinations.
+-- Writes an event to the Debezium feed, producing the same record as the relay would, and returns
+-- true. If the event is too large or can't be encoded in SQL, it returns false without writing
+-- anything.
+--
+-- p_event is a row from events, and p_settings is a row from debezium_destinations.
 CREATE OR REPLACE FUNCTION feed_event(p_event record, p_settings record)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -8,7 +10,7 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
   c_max_payload_bytes CONSTANT integer := 48000;
-  -- This covers the event's id, the names of the record's headers, and Kafka's framing.
+  -- Allows for the event ID, the record header names and Kafka framing.
   c_overhead_bytes    CONSTANT integer := 300;
   v_attributes        text := CASE WHEN p_event.headers IS NULL THEN '' ELSE header_attributes(p_event.headers) END;
   v_traceparent       text := NULLIF(split_part(split_part(v_attributes, ',"traceparent":"', 2), '"', 1), '');
@@ -27,7 +29,7 @@ BEGIN
   IF p_settings.source IS NOT NULL THEN
     v_content_type := 'application/cloudevents+json; charset=UTF-8';
     v_time := p_event.created_at AT TIME ZONE 'UTC';
-    -- concat() leaves out a member whose value is null.
+    -- concat() skips null arguments, which omits the fields that have no value.
     v_value := concat(
       '{"specversion":"1.0","id":' || to_json(p_event.id),
       ',"source":' || to_json(p_settings.source),

@@ -1,14 +1,17 @@
--- Hands new events to Debezium in the transaction that writes them: an event leaves its queue and gets a receipt, as if a relay
--- had delivered it. Whatever this function skips stays queued for the relay, so skipping is always safe.
+-- Hands new events over to Debezium within the writer's transaction. Each event leaves its queue
+-- and gets a receipt, as if a relay had delivered it. Skipping an event is always safe because it
+-- remains queued for the relay.
 --
--- Its trigger, hand_over, exists only while a destination has the type debezium. Triggers fire in the order of their names, so
--- enqueue() has locked the ordering keys and queued the events. Nobody else can see those rows, so no lock is needed here.
+-- The hand_over trigger, which calls this function, exists only while there is a Debezium
+-- destination. Triggers fire in name order, so enqueue() already locked the ordering keys and
+-- queued the events. Other transactions can't see those rows yet, so no destination lock is
+-- required.
 CREATE OR REPLACE FUNCTION hand_over_events()
 RETURNS trigger
 LANGUAGE plpgsql
 SECURITY DEFINER
 SET search_path FROM CURRENT
--- claim.sql explains these planner settings.
+-- For an explanation of these planner settings, see claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
 SET enable_bitmapscan = off
@@ -20,13 +23,15 @@ AS $$
 DECLARE
   c_generation CONSTANT text := TG_ARGV[0];
   c_unrouted   CONSTANT text := '';
-  -- Each event steps over the queue rows of its key that this transaction has deleted, so a long import is left to the relay.
+  -- Leave the rest of a long import to the relay. Each event has to skip the queue rows that this
+  -- transaction deleted for the same key, so the work keeps growing.
   c_give_up_at CONSTANT timestamptz := now() + interval '10 seconds';
   v_settings   record;
   v_event      record;
   v_row        tid;
 BEGIN
-  -- At other levels, the snapshot can miss a queued event, and reading the queue can cause serialization failures.
+  -- At other isolation levels, the snapshot can miss a queued event, and reading the queue can
+  -- cause serialization failures.
   IF current_setting('transaction_isolation') <> 'read committed' THEN
     RETURN NULL;
   END IF;
@@ -41,14 +46,16 @@ BEGIN
     JOIN destinations USING (name)
     WHERE settings.generation = c_generation
       AND destination_mode(destinations, clock_timestamp()) = 'up'
-      -- A deployment of an earlier release changes these two, but does not know this trigger.
+      -- Check configured and target because deploying an earlier release updates them without
+      -- updating this trigger.
       AND destinations.configured
       AND destinations.target = 'debezium:' || settings.topic
   LOOP
     FOR v_event IN SELECT * FROM new_events LOOP
       EXIT WHEN clock_timestamp() > c_give_up_at;
 
-      -- One statement reads both queues, so it cannot miss an event that reroute() is moving from one to the other.
+      -- Check for an earlier event with the same key. Reading both queues in one statement ensures
+      -- that an event is not missed while reroute() moves it.
       SELECT queued.ctid
       INTO v_row
       FROM queue AS queued

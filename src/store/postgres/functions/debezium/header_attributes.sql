@@ -1,6 +1,9 @@
--- Returns an event's headers as CloudEvents attributes, such as ,"xtenant":"a". The rules are those of reduceHeaders() in
--- src/destinations/shared. It returns null for what only the relay can encode: an escape, a character outside of printable
--- ASCII, a name that begins with a digit, or a header that would be dropped.
+-- Returns an event's headers as CloudEvents attributes, such as ,"xtenant":"a". It follows the same
+-- rules as reduceHeaders() in src/destinations/shared.
+--
+-- Returns null if only the relay can encode the headers. This applies to escape sequences,
+-- characters outside printable ASCII, names that start with a digit and headers that would be
+-- dropped.
 CREATE OR REPLACE FUNCTION header_attributes(p_headers text)
 RETURNS text
 LANGUAGE plpgsql
@@ -13,7 +16,7 @@ DECLARE
   v_name       text;
   v_value      json;
 BEGIN
-  -- This check comes first, because some escapes make json_each() raise an error.
+  -- Check this first because some escape sequences make json_each() raise an error.
   IF p_headers ~ '[^ -~]' OR strpos(p_headers, c_backslash) > 0 THEN
     RETURN NULL;
   END IF;

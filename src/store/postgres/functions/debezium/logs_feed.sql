@@ -1,4 +1,5 @@
--- Returns whether Debezium can read the feed's changes from the WAL. If not, a record in the feed would be lost.
+-- Returns whether Debezium can read the feed's changes from the WAL. If it can't, any record
+-- written to the feed would be lost.
 CREATE OR REPLACE FUNCTION logs_feed()
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,11 +1,12 @@
--- Writes one Kafka record to the WAL, where Debezium finds it after the commit.
+-- Writes one Kafka record to the WAL by inserting a row and immediately deleting it. Debezium reads
+-- the record after the commit.
 CREATE OR REPLACE FUNCTION write_feed(
   p_topic text, p_key text, p_value text, p_content_type text, p_event_id text, p_event_type text, p_traceparent text
 )
 RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- The DELETE must find its row by ctid, although the statistics say that the table is empty.
+-- Make the DELETE look up its row by ctid, even though the statistics show an empty table.
 SET enable_seqscan = off
 SET enable_tidscan = on
 AS $$

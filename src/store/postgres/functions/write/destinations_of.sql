@@ -1,12 +1,15 @@
--- Returns the destinations of an event: the one that its writer chose, or else those of the first route that matches its type,
--- or else '', the queue of unrouted events. It has no SET clause, so the planner inlines it into the calling statement.
+-- Returns an event's destinations. If the writer specified one (p_chosen), it takes precedence.
+-- Otherwise, the event uses the first route that matches its type. If no route matches, the
+-- destination is '', the unrouted queue.
+--
+-- This function omits the SET clause so that the planner can inline it.
 CREATE OR REPLACE FUNCTION destinations_of(p_event_type text, p_chosen text)
 RETURNS TABLE (destination text, skips boolean)
 LANGUAGE sql
 STABLE
 AS $$
   SELECT COALESCE(p_chosen, route.destination, ''), COALESCE(route.skips, false)
-  FROM (SELECT) AS event -- This yields a row even if no route matches.
+  FROM (SELECT) AS event -- Produces a row even if no route matches.
   LEFT JOIN (
     SELECT destination, skips
     FROM routes
@@ -14,6 +17,7 @@ AS $$
     ORDER BY place
     FETCH FIRST ROW WITH TIES
   ) AS route ON true
-  -- A chosen destination replaces all those of the route, which agree on skips.
+  -- An explicit destination replaces all destinations in the route. They share the same skips
+  -- value, so any one row is enough.
   LIMIT CASE WHEN p_chosen IS NOT NULL THEN 1 END
 $$;

@@ -1,7 +1,10 @@
--- Returns the id of the event that has an idempotency key, or null. The writer calls this in SERIALIZABLE transactions.
+-- Returns the ID of the event with the specified idempotency key, or null if there is none. The
+-- writer calls this function in SERIALIZABLE transactions.
 --
--- A SELECT would take a predicate lock on a whole index page there, and so fail writers of unrelated keys with 40001.
--- ON CONFLICT finds the row without one. The statement is always rolled back, so it changes nothing and keeps no lock.
+-- At that isolation level, a SELECT would take a predicate lock on a whole index page, causing
+-- writers with unrelated keys to fail with SQLSTATE 40001. ON CONFLICT finds the row without a
+-- predicate lock. The INSERT is always rolled back, so it has no effect and doesn't retain any
+-- locks.
 CREATE OR REPLACE FUNCTION find_event_id(p_idempotency_key text)
 RETURNS uuid
 LANGUAGE plpgsql

@@ -1,36 +1,41 @@
--- Locks any number of distinct ordering keys, in the given order, without filling the server's lock table.
+-- Locks any number of distinct ordering keys, in the specified order, without filling the server's
+-- lock table.
 --
--- A key is inserted into key_locks and deleted at once. Until this transaction ends, another insert of the same key waits on
--- the unique index, at every isolation level.
+-- Each key is inserted into key_locks and immediately deleted. For the rest of this transaction,
+-- another insert of the same key waits on the unique index, at every isolation level.
 --
--- An insert steps over the deleted rows of its value, and an old snapshot keeps them all. So the value begins with an epoch,
--- which advances whenever a transaction finds that no other holds a row.
+-- An insert has to skip the dead rows with the same value, and these accumulate while an old
+-- snapshot is held. To limit them, each value is prefixed with an epoch. The epoch advances
+-- whenever a transaction finds that no other transaction holds a row.
 CREATE OR REPLACE FUNCTION lock_key_rows(p_outbox bigint, p_keys text[])
 RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- The DELETE must find its rows by ctid. A table scan would make unrelated SERIALIZABLE writers conflict.
+-- Make the DELETE look up its rows by ctid. A table scan would cause conflicts between unrelated
+-- SERIALIZABLE writers.
 SET enable_seqscan = off
 SET enable_tidscan = on
--- Planning would cost more than running these statements.
+-- Plan once per session because planning would cost more than running these statements.
 SET plan_cache_mode = force_generic_plan
 AS $$
 DECLARE
-  -- Every transaction that holds a row holds this lock in shared mode, so they all use the same epoch.
+  -- Every transaction that holds a row also holds this lock in shared mode, which ensures that they
+  -- all use the same epoch.
   c_epoch_lock     CONSTANT bigint := hashtextextended('', -p_outbox);
-  -- Locking one key again and again would take quadratic time. A transaction therefore remembers its latest keys in a local
-  -- setting, which a rollback undoes together with the locks.
+  -- Repeatedly locking the same key would take quadratic time, so remember the most recent keys in
+  -- a transaction-local setting. A rollback resets the setting when it releases the locks.
   c_max_remembered CONSTANT integer := 32;
   c_setting        CONSTANT text := 'outbox.row_keys_' || p_outbox;
   v_remembered     text[] := NULLIF(current_setting(c_setting, true), '');
   v_epoch          bigint;
   v_rows           tid[];
 BEGIN
-  -- A transaction's own shared lock does not stop it, so only the first call may try this.
+  -- Try to advance the epoch only on the first call. On later calls, the exclusive lock would
+  -- succeed even though this transaction holds the shared lock.
   IF v_remembered IS NULL THEN
     BEGIN
       IF pg_try_advisory_xact_lock(c_epoch_lock) THEN
-        -- RESET ALL can make a later call look like the first, so this asks the server.
+        -- Also check pg_locks because RESET ALL can make a later call look like the first.
         PERFORM nextval('key_lock_epoch')
         WHERE NOT EXISTS (
           SELECT
@@ -40,7 +45,7 @@ BEGIN
             AND mode = 'ShareLock'
             AND CAST(classid AS bigint) << 32 | CAST(objid AS bigint) = c_epoch_lock
         );
-        -- The exception releases the lock, and does not undo nextval().
+        -- Raise an exception to release the lock. This does not undo nextval().
         RAISE SQLSTATE 'OBUND';
       END IF;
     EXCEPTION WHEN SQLSTATE 'OBUND' THEN
@@ -50,7 +55,7 @@ BEGIN
     v_remembered := '{}';
   END IF;
 
-  -- A sequence has the same value in every snapshot.
+  -- Sequences ignore snapshots, so this reads the current epoch at every isolation level.
   SELECT last_value
   INTO v_epoch
   FROM key_lock_epoch;
@@ -63,8 +68,9 @@ BEGIN
     RETURNING
       ctid,
       substr(ordering_key, strpos(ordering_key, ':') + 1) AS ordering_key,
-      -- The key may have a holder from before the first bulk writer, with only the advisory lock. This waits for it before the
-      -- next key is locked, so that writers that keep the order of the keys cannot deadlock.
+      -- A transaction that locked the key before any bulk writer started holds only the advisory
+      -- lock. Wait for it before locking the next key so that writers that lock keys in the same
+      -- order cannot deadlock.
       wait_for_advisory_lock(hashtextextended(substr(ordering_key, strpos(ordering_key, ':') + 1), p_outbox))
   )
   SELECT array_agg(locked.ctid), array_agg(locked.ordering_key) || v_remembered

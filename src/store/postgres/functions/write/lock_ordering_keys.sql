@@ -1,19 +1,24 @@
--- Locks ordering keys until the transaction ends. p_outbox tells the outboxes of one database apart.
+-- Locks ordering keys for the rest of the transaction. p_outbox distinguishes multiple outboxes in
+-- the same database.
 --
--- The first keys of a transaction get advisory locks, which are cheap and leave no dead rows. The server's lock table is small,
--- so a bulk writer locks its further keys with lock_key_rows(). While one is open, everybody else takes both kinds of lock.
+-- A transaction's first few keys use advisory locks, which are cheap and don't leave dead rows. The
+-- server's lock table is small, so a transaction with more keys, called a bulk writer, locks the
+-- rest using lock_key_rows(). While a bulk writer is active, all other writers take both kinds of
+-- lock.
 --
--- The trigger has set the search path, and a SET clause would cost each write.
+-- The caller must provide the search path. A SET clause would add overhead to every write.
 CREATE OR REPLACE FUNCTION lock_ordering_keys(p_outbox bigint, p_keys text[])
 RETURNS void
 LANGUAGE plpgsql
 AS $$
 DECLARE
-  -- This is a quarter of the default of max_locks_per_transaction.
+  -- A quarter of the default max_locks_per_transaction.
   c_max_advisory_locks CONSTANT integer := 16;
-  -- Every bulk writer holds this lock in shared mode. No ordering key is empty.
+  -- Every bulk writer holds this lock in shared mode. It is derived from the empty string, which is
+  -- never an ordering key.
   c_bulk_lock          CONSTANT bigint := hashtextextended('', p_outbox);
-  -- The transaction lists its advisory locks in a local setting, which a rollback undoes together with the locks.
+  -- A transaction-local setting lists the keys with advisory locks. A rollback resets the setting
+  -- when it releases the locks.
   c_setting            CONSTANT text := 'outbox.advisory_keys_' || p_outbox;
   v_held_keys          text[] := COALESCE(NULLIF(current_setting(c_setting, true), ''), '{}');
   v_new_keys           text[] := p_keys;
@@ -25,9 +30,10 @@ BEGIN
     v_new_keys := ARRAY(
       SELECT DISTINCT wanted.ordering_key COLLATE "C"
       FROM unnest(p_keys) AS wanted (ordering_key)
-      -- A bulk writer may hold the row of such a key while it waits for us, so locking the key again could deadlock.
+      -- Skip keys that this transaction already holds. A bulk writer might hold the row for one
+      -- while waiting for this transaction, so locking it again could deadlock.
       WHERE wanted.ordering_key <> ALL (v_held_keys)
-      -- Every statement locks in the same order, so two statements cannot deadlock.
+      -- Lock keys in a consistent order so that two statements cannot deadlock.
       ORDER BY 1
     );
   END IF;
@@ -41,20 +47,22 @@ BEGIN
   FOREACH v_key IN ARRAY v_new_keys LOOP
     v_lock := hashtextextended(v_key, p_outbox);
 
-    -- This block writes nothing, so its subtransaction gets no transaction id.
+    -- This block does not write anything, so its subtransaction does not get a transaction ID.
     BEGIN
-      -- PERFORM starts the executor, so the usual case uses only conditions and assignments.
+      -- PERFORM starts the executor, so the common path uses only conditions and assignments.
       IF NOT pg_try_advisory_xact_lock(v_lock) THEN
         PERFORM pg_advisory_xact_lock(v_lock);
       END IF;
 
-      -- A bulk writer that begins after this test waits for our advisory lock. One that is open may hold the key's row.
-      -- A cancellation cannot come between two calls of one expression, so the session never keeps the bulk lock.
+      -- Check for an active bulk writer, which might hold the row for this key. One that starts
+      -- later waits for the advisory lock instead. A query cannot be canceled between two calls in
+      -- one expression, so the session never keeps the bulk lock.
       IF NOT (pg_try_advisory_lock(c_bulk_lock) AND pg_advisory_unlock(c_bulk_lock)) THEN
         RAISE SQLSTATE 'OBUND';
       END IF;
     EXCEPTION WHEN SQLSTATE 'OBUND' THEN
-      -- The exception has released the advisory lock. Everybody locks the row first, or they would deadlock.
+      -- The exception released the advisory lock. To prevent deadlocks, all writers lock the row
+      -- before taking the advisory lock.
       PERFORM lock_key_rows(p_outbox, ARRAY[v_key]);
       PERFORM pg_advisory_xact_lock(v_lock);
     END;
