@@ -7,7 +7,7 @@ import type { Construct } from 'constructs'
 export const DESTINATIONS_PER_STACK = 50
 
 /**
- * Selects the stack for each destination's alarms.
+ * Selects the stack for the alarms of each destination and of the declared consumers.
  *
  * A stack is limited to 500 resources, and each queue uses six, including its dead-letter queue, policies and alarms.
  * Alarms are stateless, so they can safely move to nested stacks when there are many destinations.
@@ -15,13 +15,22 @@ export const DESTINATIONS_PER_STACK = 50
 export class AlarmScopes {
   readonly #scopes = new Map<string, Construct>()
   readonly #stacks: Construct[]
+  #consumerScope: Construct | undefined
 
   /** @param declaredDestinations the number of destinations that are known before `addDestination` adds more. */
   constructor(
     private readonly outbox: Construct,
     declaredDestinations: number,
   ) {
-    this.#stacks = declaredDestinations > DESTINATIONS_PER_STACK ? [] : [outbox]
+    const isCrowded = declaredDestinations > DESTINATIONS_PER_STACK
+    this.#stacks = isCrowded ? [] : [outbox]
+    this.#consumerScope = isCrowded ? undefined : outbox
+  }
+
+  /** Consumers don't share a nested stack with destinations, so declaring one never moves a destination's alarms. */
+  ofConsumers(): Construct {
+    this.#consumerScope ??= new NestedStack(this.outbox, 'ConsumerAlarms')
+    return this.#consumerScope
   }
 
   of(destination: string): Construct {

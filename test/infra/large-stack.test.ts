@@ -34,12 +34,12 @@ const fullConfig = {
   relays: 8,
   canary: 'on',
   dashboard: 'on',
-  alarms: { consumers: Object.fromEntries(names.slice(0, 20).map((name) => [name, ['OrderPlaced']])) },
 }
+const consumers = Object.fromEntries(names.slice(0, 20).map((name) => [name, ['OrderPlaced']]))
 const created =
   (type: string, create = {}) =>
   (): Stack =>
-    exampleStack({ ...fullConfig, destinations: manyDestinations(() => ({ type, create })) })
+    exampleStack({ ...fullConfig, alarms: { consumers }, destinations: manyDestinations(() => ({ type, create })) })
 
 function addedOneByOne(): Stack {
   const stack = otherStack()
