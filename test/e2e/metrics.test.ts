@@ -12,6 +12,10 @@ const { run, write, claim, settle, query, store, environment } = rig
 
 test("outbox metrics serves the monitor's metrics until stopped or prints them with --once", async () => {
   await query("UPDATE outbox.meta SET installation = 'shop'")
+  const stock = { name: 'stock', types: [{ eventType: 'OrderPaid', sinceMs: Date.now() + 7_200_000 }] }
+  await query('UPDATE outbox.meta SET expected_consumers = $1', [
+    JSON.stringify({ installation: 'shop', afterSeconds: 7200, consumers: [stock], removed: [] }),
+  ])
   await write('OrderPaid')
   await settle('queue', await claim('queue'), failed)
 
@@ -36,7 +40,7 @@ test("outbox metrics serves the monitor's metrics until stopped or prints them w
 
   const series = parsePrometheus(text).map(({ name, labels, value }) => {
     expect(labels['installation']).toBe('shop')
-    return `${name} ${labels['destination'] ?? '-'} ${name.endsWith('_seconds') ? Math.floor(value / 3600) : value}`
+    return `${name} ${labels['destination'] ?? labels['consumer'] ?? '-'} ${name.endsWith('_seconds') ? Math.floor(value / 3600) : value}`
   })
   expect(series).toEqual([
     'outbox_backlog_age_seconds bus 0',
@@ -46,6 +50,7 @@ test("outbox metrics serves the monitor's metrics until stopped or prints them w
     'outbox_suspected_events - 0',
     'outbox_backlog_depth - 3',
     'outbox_lost_events - 0',
+    'outbox_missed_events stock 0',
     'outbox_cleanup_behind - 1',
     'outbox_refused_rows - 0',
     'outbox_horizon_holders - 0',

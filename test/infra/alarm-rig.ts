@@ -21,6 +21,8 @@ export type RigHandler = 'relay' | 'monitor' | 'cleanup' | 'canary' | 'migrate'
 
 const DAY_SECONDS = 86_400
 
+const consumers = { stock: ['Stocked'] }
+
 /**
  * CloudWatch retrieves more periods than it evaluates: two more according to its guide, and up to seven more in a
  * recording. Alarms must work in each case.
@@ -64,7 +66,7 @@ export class AlarmRig {
     const stack = await startLocalStack({
       port: 0,
       relays: 0,
-      config: { relay: longTimeouts },
+      config: { relay: longTimeouts, alarms: { consumers } },
       // Use long intervals so that only the rig invokes the functions.
       periods: { monitor: DAY_SECONDS, cleanup: DAY_SECONDS },
       log: (line) => late.rig?.hear(line),
@@ -237,6 +239,7 @@ const configuration = {
   },
   routes: [{ eventType: '*', to: 'bus' }],
   canary: 'on',
+  alarms: { consumers },
 }
 let template: Template | undefined
 export const rigTemplate = (): Template => (template ??= exampleTemplate(configuration))

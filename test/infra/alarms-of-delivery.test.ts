@@ -86,6 +86,36 @@ describe('the alarm on failed events', () => {
   })
 })
 
+describe('the alarm on missed events', () => {
+  /** The rig moves receipts into the past, so the scan has to start over to find them. */
+  const runMonitorFromStart = async () => {
+    await rig.database.query('UPDATE outbox.event_scan SET consumer_positions = NULL')
+    await rig.invoke('monitor')
+  }
+
+  it("fires for an event that a consumer hasn't recorded, stays while the monitor is down, and clears once", async () => {
+    // Let the declaration take effect in the past, and deliver an event.
+    await rig.database.query(
+      `UPDATE outbox.meta SET expected_consumers = regexp_replace(expected_consumers, '"sinceMs":\\d+', '"sinceMs":0')`,
+    )
+    await rig.clients.insert('Stocked', '{}')
+    await rig.invoke('relay')
+    await rig.periods(5, runMonitorFromStart)
+    rig.expectStates('missedEvents', ['OK'])
+
+    await rig.pass(7200)
+    await rig.periods(5, runMonitorFromStart)
+    await rig.periods(20)
+    rig.expectStates('missedEvents', ['OK', 'ALARM'])
+
+    await rig.database.query(
+      `INSERT INTO outbox.inbox_events (consumer, event_id) SELECT 'stock', id FROM outbox.events`,
+    )
+    await rig.periods(5, runMonitorFromStart)
+    rig.expectStates('missedEvents', ['OK', 'ALARM', 'OK'])
+  })
+})
+
 describe('the alarm on lost events', () => {
   it('fires for an event written while the enqueue trigger was disabled and clears after outbox.repair()', async () => {
     await rig.database.query('ALTER TABLE outbox.events DISABLE TRIGGER enqueue')

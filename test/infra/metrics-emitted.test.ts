@@ -3,6 +3,7 @@ import type { MetricName } from '../../src/core/ports/index.js'
 import { metricCatalog, metricNamespace } from '../../src/telemetry/metrics.js'
 import { AlarmRig } from './alarm-rig.js'
 import { emittedValues, type EmittedValue } from '../support/deployment/alarm-evaluator.js'
+import { listDimensionNames } from '../support/telemetry/dimension-names.js'
 
 const names = Object.keys(metricCatalog) as MetricName[]
 
@@ -65,7 +66,7 @@ describe('the metrics of the bundled handlers', () => {
   afterAll(() => rig.stop())
 
   it.each(names)('%s is emitted with the function, unit and dimensions that the metric catalog lists', (name) => {
-    const { emittedBy, unit, byDestination } = metricCatalog[name]
+    const { emittedBy, unit } = metricCatalog[name]
     const metricValues = emitted.filter((value) => value.name === name)
 
     expect(metricValues.length).toBeGreaterThan(0)
@@ -73,7 +74,7 @@ describe('the metrics of the bundled handlers', () => {
     expect(new Set(metricValues.map((value) => value.unit))).toEqual(new Set([unit]))
     for (const { namespace, dimensions } of metricValues) {
       expect(namespace).toBe(metricNamespace)
-      expect(Object.keys(dimensions).sort()).toEqual(byDestination ? ['destination', 'service'] : ['service'])
+      expect(Object.keys(dimensions).sort()).toEqual(listDimensionNames(name))
       expect(dimensions.service).toBe('local')
     }
   })

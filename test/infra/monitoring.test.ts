@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { alarmCatalog, type AlarmName, onDemandAlarms } from '../../lib/monitoring/alarm-catalog.js'
 import { metricCatalog, metricNamespace, debeziumMetrics } from '../../src/telemetry/metrics.js'
 import { evaluate, type AlarmDefinition } from '../support/deployment/alarm-evaluator.js'
+import { listDimensionNames } from '../support/telemetry/dimension-names.js'
 import { exampleTemplate, getResourcesByType, type Resource } from './synthesis.js'
 
 interface AlarmProperties extends AlarmDefinition {
@@ -12,7 +13,8 @@ interface AlarmProperties extends AlarmDefinition {
   readonly Metrics?: unknown
 }
 
-const fullConfig = { canary: 'on', dashboard: 'on' }
+const consumers = { stock: ['OrderPlaced'] }
+const fullConfig = { canary: 'on', dashboard: 'on', alarms: { consumers } }
 const template = exampleTemplate(fullConfig)
 const destinations = ['bus', 'billing', 'shipping']
 const toAlarmName = (id: string): AlarmName => {
@@ -31,7 +33,6 @@ const relayAlarms = Object.keys(alarmCatalog).filter(
     name !== 'consumerLag' &&
     name !== 'deadLetters' &&
     name !== 'droppedEvents' &&
-    name !== 'missedEvents' &&
     name !== 'debeziumLogDown' &&
     !name.startsWith('replicationSlot') &&
     !onDemandAlarms.some((alarmName) => alarmName === name),
@@ -157,8 +158,7 @@ describe('CloudWatch alarms', () => {
     expect(Namespace).toBe(metricNamespace)
     expect(Object.keys(metricCatalog)).toContain(MetricName)
 
-    const { byDestination } = metricCatalog[MetricName as keyof typeof metricCatalog]
-    expect(dimensions).toEqual(byDestination ? ['destination', 'service'] : ['service'])
+    expect(dimensions).toEqual(listDimensionNames(MetricName as keyof typeof metricCatalog))
   })
 
   it('each relay alarm has a test that fires and clears it', () => {
