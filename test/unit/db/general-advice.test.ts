@@ -23,6 +23,10 @@ function failDirectly(message: string, sqlState: string, errorNumber?: number): 
   return classifyStatementFailure(new ServerError(message, { sqlState, errorNumber }), target).error
 }
 
+/** Unlike `Object.keys`, this includes symbols. */
+const listEnumerableKeys = (error: Error) =>
+  Reflect.ownKeys(error).filter((key) => Object.prototype.propertyIsEnumerable.call(error, key))
+
 const createDenial = () => failOnDataApi('ERROR: permission denied for table orders; SQLState: 42501')
 const DENIAL = 'DatabaseErrorException 42501: permission denied for table orders'
 const GRANT_ROLE = 'lacks a permission: grant it the outbox role for this operation, or the privilege on your own table'
@@ -63,7 +67,7 @@ describe('an error with general advice', () => {
     const plainError = new SqlError(error.kind, error.message, error)
 
     expect(findGeneralAdvice(error)?.kind).toBe('missing-privilege')
-    expect(Reflect.ownKeys({ ...error })).toEqual(Reflect.ownKeys({ ...plainError }))
+    expect(listEnumerableKeys(error)).toEqual(listEnumerableKeys(plainError))
     expect(Object.getOwnPropertyNames(error)).toEqual(Object.getOwnPropertyNames(plainError))
     expect(inspect(error)).not.toContain('missing-privilege')
   })
@@ -106,7 +110,7 @@ describe('an error that wraps general advice', () => {
 
     expect(getSummary(error)).toBe(prefix + DENIAL)
     expect(findGeneralAdvice(error)).toEqual(findGeneralAdvice(createDenial()))
-    expect(Object.getOwnPropertySymbols({ ...error })).toEqual([])
+    expect(listEnumerableKeys(error).filter((key) => typeof key === 'symbol')).toEqual([])
   })
 
   it('carries the summary through a retry after a lost response', async () => {
