@@ -2,7 +2,7 @@ import type { Backlog } from '../core/model/backlog.js'
 import { isConfiguration, plainCode } from '../destinations/shared/fault-codes.js'
 
 /**
- * The combined backlog of all destinations, as reported by the first release.
+ * The combined backlog of all destinations.
  *
  * @hidden
  */

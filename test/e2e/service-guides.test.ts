@@ -65,7 +65,7 @@ test.each([
 })
 
 test("the ALTER ROLE example increases a local user's idle timeout", async () => {
-  const [, example] = blocksBelow('docs/guide/test-your-service.md', '### Test your grants', 'ts')
+  const [example] = blocksBelow('docs/reference/local.md', "## Increase a database user's timeout", 'ts')
   const stock = connect(await stack.createUser({ role: 'shop_stock' }))
 
   await runExample(example!, { owner })
