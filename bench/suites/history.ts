@@ -1,31 +1,18 @@
 // Counts the rows that each command reads with 200,000 and 2,000,000 retained events. Fails if a count grows by more
 // than 50%.
 import { randomUUID } from 'node:crypto'
-import { createConnection } from 'mysql2/promise'
 import type { CallName } from '../../src/console/contract.js'
 import { handleCall } from '../../src/console/handlers.js'
 import type { SqlDatabase, SqlExecutor } from '../../src/core/ports/index.js'
-import { createSerializer } from '../../src/db/shared/transaction.js'
-import { startMysql } from '../../src/local/mysql/server.js'
-import { startPostgres } from '../../src/local/postgres/server.js'
 import { readDeliveryState } from '../../src/operations/diagnostics/delivery-state.js'
 import { listEvents } from '../../src/store/list/events.js'
 import { applyAction } from '../../src/store/actions/actions.js'
 import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import type { EventFilter } from '../../src/store/shared/engine-port.js'
-import { postgresConnection, type TestConnection } from '../../test/support/database/connection.js'
-import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
-import { countEntriesRead } from '../support/entries-read.js'
+import { countReadsOf, startCountedDatabase } from '../support/counted-database.js'
 import { createHistory, DAY_SECONDS } from '../support/history.js'
-import {
-  connectPostgres,
-  DESTINATION,
-  engineTitles,
-  install,
-  buildSeriesSql,
-  removeTriggers,
-} from '../support/outboxes.js'
+import { DESTINATION, engineTitles, buildSeriesSql, removeTriggers } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 
@@ -76,7 +63,7 @@ export const suite: Suite = async (context) => {
 }
 
 async function measure(engine: EngineName, context: SuiteContext): Promise<readonly Result[]> {
-  const { executor, query } = await startDatabase(engine, context)
+  const { executor, query } = await startCountedDatabase(engine, context)
   await query(`INSERT INTO outbox.events (event_type, ordering_key, payload)
     SELECT 'OrderCreated', CASE WHEN n % 2 = 0 THEN 'hot' END, '{}'
     FROM ${buildSeriesSql(engine, 200)}`)
@@ -86,21 +73,7 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
   await removeTriggers(engine, query)
   const growTo = createHistory(engine, query)
 
-  const countRowsRead = async (work: () => Promise<unknown>): Promise<number> => {
-    // PostgreSQL's counters can be read only until the transaction ends.
-    if (engine === 'postgres') {
-      await query('BEGIN')
-    }
-
-    const before = await countEntriesRead(engine, query)
-    await work()
-    const rows = (await countEntriesRead(engine, query)) - before
-
-    if (engine === 'postgres') {
-      await query('COMMIT')
-    }
-    return rows
-  }
+  const countRowsRead = (work: () => Promise<unknown>): Promise<number> => countReadsOf(engine, query, work)
 
   const countAll = async (events: number): Promise<ReadonlyMap<string, number>> => {
     await growTo(events)
@@ -124,33 +97,6 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
     // In a smaller outbox, `status` and cleanup don't reach their scan limits, so their cost still grows.
     isGuarantee: small >= SMALL_HISTORY_EVENTS,
   }))
-}
-
-async function startDatabase(engine: EngineName, context: SuiteContext): Promise<TestConnection> {
-  const settings = [
-    '--innodb-buffer-pool-size=2G',
-    '--innodb-redo-log-capacity=2G',
-    '--innodb-monitor-enable=icp_no_match',
-  ]
-  const server = engine === 'mysql' ? await startMysql({ settings }) : await startPostgres()
-  context.atEnd(() => server.stop())
-  await install(engine, server.url(engine === 'mysql' ? '' : 'postgres'), 'outbox')
-
-  const client = await (engine === 'mysql'
-    ? createConnection(server.url('outbox'))
-    : connectPostgres(server.url('postgres')))
-  context.atEnd(() => client.end())
-  if ('execute' in client) {
-    return mysqlCalls(client)
-  }
-
-  // Disable parallel workers because the rows that they read wouldn't be counted.
-  await client.query('SET max_parallel_workers_per_gather = 0')
-  // Serialize statements because pg has deprecated concurrent queries on a single connection.
-  const connection = postgresConnection(client)
-  const runSerially = createSerializer()
-  const execute: SqlExecutor['execute'] = (...call) => runSerially(() => connection.executor.execute(...call))
-  return { ...connection, executor: { ...connection.executor, execute } }
 }
 
 /** Returns functions that run the queries for `status`, `list` and each console page. */
