@@ -27,6 +27,7 @@ test('npm run data-api-check lists unexpected Data API responses without leaving
   const { code, out } = await runCheck()
 
   expect(out.match(/^\S+(?= \(\w+\): )/gm)).toEqual(['json-hint-unreadable'])
+  expect(out).toMatch(/^Median for small response: [\d.]+ ms\nMedian for padded response: [\d.]+ ms$/m)
   expect(out).toMatch(/\n\d\d+ as expected, 1 different\n$/)
   expect(code).toBe(1)
   expect(await listDatabaseObjects()).toEqual(before)
