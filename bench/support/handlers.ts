@@ -12,7 +12,7 @@ import { DESTINATION, install, openOutboxes, RELEASE, type Outboxes, type Schema
 import { listen, type BenchTools } from '../../test/rigs/tools.js'
 import { startBenchStack } from './stack.js'
 
-/** These delays approximate AWS. */
+/** These delays approximate AWS, but omit the Data API's extra delay for small responses. */
 export const CALL_MS = 15
 export const REQUEST_MS = 20
 export const NEVER = 86_400

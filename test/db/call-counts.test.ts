@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { sqsHandler } from '../../src/client/inbox/sqs-handler.js'
 import { sqsEvent } from '../../src/local/testing.js'
+import { CALL_MS } from '../rigs/simulator/call-times.js'
 import { PlanDatabase } from '../support/library/database.js'
 import { createPlanDrivers, type Driver } from '../support/library/drivers.js'
 
-const CALL_MS = 19
 const DEFAULT_MAX_CONCURRENCY = 5
 const STATEMENT = "INSERT INTO marks VALUES (1, 'row')"
 const EVENT = { eventType: 'OrderPlaced', orderingKey: 'order-1', payload: {} }
@@ -75,7 +75,9 @@ describe('a consumer', () => {
       const calls = await countWarmCalls(() => consume(dataApi, { batchSize }))
 
       const callsPerEvent = calls / batchSize
-      const instanceRate = Math.floor(1000 / (callsPerEvent * CALL_MS))
+      // One of the inbox's responses is padded. The handler's is small, and so is that of the inbox's INSERT on MySQL.
+      const eventMs = CALL_MS.begin + CALL_MS.large + (callsPerEvent - 3) * CALL_MS.small + CALL_MS.commit
+      const instanceRate = Math.floor(1000 / eventMs)
       expect(callsPerEvent).toBe(getPublishedFigure('Calls per consumed event'))
       expect(instanceRate).toBe(getPublishedFigure('Events per second per consumer instance or FIFO ordering key'))
       expect(instanceRate * DEFAULT_MAX_CONCURRENCY).toBe(
