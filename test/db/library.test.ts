@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PlanDatabase } from '../support/library/database.js'
-import { createPlanDrivers } from '../support/library/drivers.js'
-import { plans } from '../support/library/plans.js'
+import { createPlanDrivers, type Driver } from '../support/library/drivers.js'
+import { earlyEndPlans, plans, type Plan } from '../support/library/plans.js'
 import { play } from '../support/library/player.js'
 import { brokenRules, describeCall } from '../support/library/rules.js'
 
@@ -14,30 +14,48 @@ const drivers = await createPlanDrivers(database)
 const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
 const planCount = Number(process.env['OUTBOX_LIBRARY_PLANS'] ?? 500)
 const shrinkMs = Number(process.env['OUTBOX_MODEL_SHRINK_SECONDS'] ?? 120) * 1000
+/** The number of additional plans that end their transaction early, per ordinary plan. */
+const EARLY_END_SHARE = 0.25
 
 for (const [index, driver] of drivers.entries()) {
-  const numRuns = Math.ceil(planCount * driver.share)
+  // Each driver gets different plans.
+  const options = { driver, driverSeed: seed + index, numRuns: Math.ceil(planCount * driver.share) }
+  testPlans("random transactions satisfy the writer's and inbox's invariants", plans, options)
+
+  // A joined transaction always belongs to the caller.
+  if (driver.name !== 'joinTransaction') {
+    const ownedPlans = driver.name === '/data-api' ? earlyEndPlans : earlyEndPlans.map(toConsumerPlan)
+    const numRuns = Math.ceil(options.numRuns * EARLY_END_SHARE)
+    testPlans('random transactions that end early are never repeated', ownedPlans, { ...options, numRuns })
+  }
+}
+
+/** With other libraries, we only own the inbox's transaction, and we can't stop a COMMIT after an ignored error. */
+function toConsumerPlan(plan: Plan): Plan {
+  return { ...plan, role: 'consumer', catchesErrors: false }
+}
+
+function testPlans(
+  title: string,
+  arbitraryPlans: fc.Arbitrary<Plan>,
+  { driver, driverSeed, numRuns }: { driver: Driver; driverSeed: number; numRuns: number },
+): void {
   const timeout = shrinkMs + 30_000 + numRuns * 1_000
 
-  test(
-    `random transactions satisfy the writer's and inbox's invariants with ${driver.name} (OUTBOX_SEED=${seed})`,
-    { timeout },
-    async () => {
-      let shrinkUntilMs = Infinity
-      const property = fc.asyncProperty(plans, async (plan) => {
-        if (Date.now() > shrinkUntilMs) {
-          return
-        }
-        const calls = await play(database, driver, plan)
-        const violations = brokenRules(calls)
-        if (violations.length > 0) {
-          shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
-        }
+  test(`${title} with ${driver.name} (OUTBOX_SEED=${seed})`, { timeout }, async () => {
+    let shrinkUntilMs = Infinity
+    const property = fc.asyncProperty(arbitraryPlans, async (plan) => {
+      if (Date.now() > shrinkUntilMs) {
+        return
+      }
+      const calls = await play(database, driver, plan)
+      const violations = brokenRules(calls)
+      if (violations.length > 0) {
+        shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
+      }
 
-        expect(violations, calls.map(describeCall).join('\n')).toEqual([])
-      })
-      // Each driver gets different plans.
-      await fc.assert(property, { seed: seed + index, numRuns, plugins: [fc.unbiased()], includeErrorInReport: true })
-    },
-  )
+      expect(violations, calls.map(describeCall).join('\n')).toEqual([])
+    })
+    await fc.assert(property, { seed: driverSeed, numRuns, plugins: [fc.unbiased()], includeErrorInReport: true })
+  })
 }

@@ -22,9 +22,9 @@ export function parseHexColumn(row: SqlRow, column: string): string {
   return readColumn([row], column, /^([\dA-F]{2})*$/, 'hexadecimal text')
 }
 
-/** Reads the session ID. It's only needed after a timeout, so test doubles can omit it. */
-export function findSessionId(rows: readonly SqlRow[]): string | undefined {
-  return /^[\d/]+$/.exec(String(rows[0]?.['session']))?.[0]
+/** Reads the session ID. It's only needed for timeouts and warnings, so test doubles can omit it. */
+export function findSessionId(rows: readonly SqlRow[], column = 'session'): string | undefined {
+  return /^[\d/]+$/.exec(String(rows[0]?.[column]))?.[0]
 }
 
 function readColumn(rows: readonly SqlRow[], column: string, pattern: RegExp, allowed: string): string {

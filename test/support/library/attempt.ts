@@ -1,5 +1,6 @@
 // Each row, event and inbox record has a mark, such as "event 3 of attempt 1", that identifies it in the database.
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { DataApiTransaction } from '../../../src/client/drivers/data-api.js'
 import { EXISTING_KEY, type PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
 import { countFaultPoints, type Loss, type Plan, type Sender, type Step, type PlannedFault } from './plans.js'
@@ -30,7 +31,10 @@ export class Attempt {
   hasReturned = false
   /** Whether a call was lost after that, which may have been the commit. */
   mayHaveLostCommit = false
+  /** Whether the caller knows that it ended the transaction. */
+  hasEndedEarly = false
 
+  #keptAtBegin: readonly string[] = []
   #markCount = 0
   #pointsUntilFault: number
   #pendingLoss: Loss | undefined
@@ -73,6 +77,8 @@ export class Attempt {
         await this.#write(step).catch(this.#catchIfPlanned)
       } else if (step.kind === 'savepoint') {
         await this.#inSavepoint(step)
+      } else if (step.kind === 'control') {
+        await this.#control(step)
       } else {
         await this.#once(step)
       }
@@ -126,6 +132,25 @@ export class Attempt {
     }
     await this.#sendStep(by, `ROLLBACK TO SAVEPOINT ${name}`)
     this.kept = keptBefore
+  }
+
+  /** The caller expects a `ROLLBACK` to undo only the steps after its own `BEGIN`. */
+  async #control({ action }: Step & { kind: 'control' }): Promise<void> {
+    const { driver, database } = this.game
+    if (action === 'tx.commit()' && driver.name === '/data-api') {
+      this.#loseNextCallIfDue()
+      await (this.tx as DataApiTransaction).commit().then(() => (this.hasEndedEarly = true), this.#catchIfPlanned)
+      return
+    }
+
+    const sql = action === 'DDL' ? 'DROP TABLE IF EXISTS missing' : action.replace('tx.commit()', 'COMMIT')
+    await this.#sendStep('driver', sql)
+    this.hasEndedEarly ||= database.engine === 'mysql' || sql === 'COMMIT' || sql === 'ROLLBACK'
+    if (action === 'BEGIN') {
+      this.#keptAtBegin = [...this.kept]
+    } else if (action === 'ROLLBACK') {
+      this.kept = [...this.#keptAtBegin]
+    }
   }
 
   /** The caller never ignores an error from `inbox.once` because the manual requires a rollback. */

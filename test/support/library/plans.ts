@@ -26,6 +26,8 @@ export type Step =
     }
   /** `steps` are the effect of `inbox.once`. */
   | { readonly kind: 'once'; readonly event: 'a' | 'b'; readonly steps: readonly Step[] }
+  /** The caller sends a statement that can end the transaction. Without `/data-api`, `tx.commit()` sends `COMMIT`. */
+  | { readonly kind: 'control'; readonly action: 'BEGIN' | 'COMMIT' | 'ROLLBACK' | 'DDL' | 'tx.commit()' }
 
 /** The part of a call that's lost. A failover loses both the request and its transaction. */
 export type Loss = 'response' | 'request' | 'transaction'
@@ -108,6 +110,30 @@ export const plans: fc.Arbitrary<Plan> = record({
   usesSecondClient: fc.boolean(),
   comment: constantFrom('', '-- name: RollbackOrder\n', '/* SELECT */ '),
 }).map((plan) => (plan.trouble.kind === 'deadline' ? { ...plan, role: 'consumer' } : plan))
+
+const INSERT: Step = { kind: 'statement', by: 'driver', verb: 'INSERT' }
+const control = (action: (Step & { kind: 'control' })['action']): Step => ({ kind: 'control', action })
+const earlyEnd = constantFrom(
+  [control('COMMIT')],
+  [control('tx.commit()')],
+  [control('ROLLBACK')],
+  [control('BEGIN')],
+  [control('DDL')],
+  [control('BEGIN'), INSERT, control('COMMIT')],
+  [control('BEGIN'), INSERT, control('ROLLBACK')],
+)
+const plainSteps = fc.array(weighted<Step>([1, statement], [1, write]), { maxLength: 2 })
+
+/** Plans whose caller changes a row and later ends the transaction. The library can't see a second client do that. */
+export const earlyEndPlans: fc.Arbitrary<Plan> = fc
+  .tuple(plans, plainSteps, earlyEnd, plainSteps)
+  .filter(([plan]) => plan.trouble.kind !== 'deadline')
+  .map(([plan, before, end, after]) => ({
+    ...plan,
+    steps: [INSERT, ...before, ...end, ...after],
+    trouble: 'by' in plan.trouble ? { ...plan.trouble, by: 'driver' } : plan.trouble,
+    usesSecondClient: false,
+  }))
 
 /** Counts the points where a fault can be injected. */
 export const countFaultPoints = (steps: readonly Step[]): number =>

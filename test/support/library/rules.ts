@@ -11,8 +11,7 @@ const rules: Rules = {
   'a transaction stores either nothing or exactly the successful steps of one attempt': (call) =>
     call.stored.length === 0 || allAttempts(call).some((attempt) => attempt.hasReturned && isStored(attempt, call)),
 
-  'nothing is stored twice': ({ stored }) =>
-    new Set(stored.map((mark) => mark.replace(/ of attempt \d+/, ''))).size === stored.length,
+  'nothing is stored twice': (call) => !isStoredTwice(call),
 
   // On PostgreSQL, the caller's own commit after a caught error reports success and stores nothing.
   'if the library handles the commit, success means that the data was stored': (call) =>
@@ -70,11 +69,34 @@ const rulesAfterUnseenDeadlock: Rules = {
     driver.name !== '/data-api' || plan.role === 'service' || !stored.some((mark) => mark.startsWith('event')),
 }
 
+/** These rules replace the others if the caller ends the transaction, which can leave part of the work stored. */
+const rulesForEarlyEnds: Rules = {
+  'the library does not run the function again after the end': ({ attempts }) =>
+    attempts.slice(0, -1).every(({ hasEndedEarly }) => !hasEndedEarly),
+
+  // A ROLLBACK removes the event's record, so statements that autocommit afterward repeat with each delivery.
+  'nothing is stored twice, except by a redelivery after a ROLLBACK': (call) =>
+    !isStoredTwice(call) || (call.earlier !== undefined && hasControl(call.plan, 'ROLLBACK')),
+
+  'an error that invites a retry means that nothing was stored': ({ error, stored, earlier }) =>
+    !(error instanceof SqlError && ['not-executed', 'rolled-back', 'transaction-lost'].includes(error.kind)) ||
+    stored.length === (earlier?.stored.length ?? 0),
+
+  'if the first delivery succeeds, its steps were stored': (call) =>
+    call.error !== undefined || call.earlier !== undefined || isStored(findLastAttempt(call.attempts), call),
+
+  'a COMMIT as the last step succeeds unless a fault is injected': ({ plan, trouble, error }) =>
+    trouble.kind !== 'none' || error === undefined || !hasControl({ steps: plan.steps.slice(-1) }, 'COMMIT'),
+}
+
 /** Returns the rules violated by a plan's calls. */
 export function brokenRules(calls: readonly Call[]): string[] {
   const findViolations = (ruleSet: Rules, call: Call) =>
     Object.entries(ruleSet).flatMap(([name, isSatisfied]) => (isSatisfied(call) ? [] : [name]))
   const [first] = calls
+  if (first?.plan.steps.some(({ kind }) => kind === 'control') === true) {
+    return hadUnseenDeadlock(first) ? [] : calls.flatMap((call) => findViolations(rulesForEarlyEnds, call))
+  }
   if (first !== undefined && hadUnseenDeadlock(first)) {
     return findViolations(rulesAfterUnseenDeadlock, first)
   }
@@ -108,6 +130,12 @@ const findLastAttempt = (attempts: readonly Attempt[]): Attempt | undefined => a
 
 const isStored = (attempt: Attempt | undefined, { stored }: Call): boolean =>
   attempt?.kept.toSorted().join() === stored.toSorted().join()
+
+const isStoredTwice = ({ stored }: Call): boolean =>
+  new Set(stored.map((mark) => mark.replace(/ of attempt \d+/, ''))).size !== stored.length
+
+const hasControl = ({ steps }: Pick<Plan, 'steps'>, action: string): boolean =>
+  steps.some((step) => step.kind === 'control' && step.action === action)
 
 /** The library sees neither what a procedure does nor what a second client sends. */
 const canUndo = (plan: Plan, steps: readonly Step[]): boolean =>

@@ -36,7 +36,7 @@ describe.each(['postgres', 'mysql'] as const)("the inbox's query results on %s",
     const unreadable = 'the inbox cannot read the query result'
 
     await expect(insert(rows)).rejects.toThrow(unreadable)
-    await expect(store.isStillRecorded(respondWith(rows), record)).rejects.toThrow(unreadable)
+    await expect(store.queryRecordState(respondWith(rows), record)).rejects.toThrow(unreadable)
     await expect(store.canStoreQueue(respondWith(rows), 'outbox')).rejects.toThrow(unreadable)
     await expect(store.prune(respondWith(rows), record, { olderThanDays: 1, limit: 500 })).rejects.toThrow(unreadable)
   })

@@ -1,0 +1,92 @@
+// The Data API doesn't report that a statement ended its transaction, so we infer it from the SQL. Statements are sent
+// unchanged because rejecting them or translating them to savepoints would break helpers that commit last.
+import { SqlError } from '../../core/model/errors.js'
+import type { SqlCallOptions } from '../../core/ports/index.js'
+import type { Connection } from './connection.js'
+import { findTransactionControl, type TransactionControl } from './statement-kind.js'
+
+/** A call to `commit` that failed after it was sent, so it might have taken effect. */
+interface FailedCommit {
+  readonly error: SqlError
+  readonly sentAtMs: number
+}
+
+/** Tracks whether a transaction's user ended it before its owner did. A rollback then can't undo all of its changes. */
+export class EarlyEndTracker {
+  wasCommitCalled = false
+  failedCommit: FailedCommit | undefined
+
+  readonly #connection: Connection
+  #end: 'none' | 'only-on-mysql' | 'on-any-engine' = 'none'
+  #lastCall: 'none' | 'commit' | 'other' = 'none'
+  #hasChanges = false
+  #hadChangesAtBegin = false
+
+  constructor(connection: Connection) {
+    this.#connection = connection
+  }
+
+  /**
+   * Returns an error if the statement undid more than its sender intended. PostgreSQL ignores a nested `BEGIN`, so the
+   * matching `ROLLBACK` also discards the changes before it.
+   */
+  async noteSuccess(sql: string, hasChangedRows: boolean, options?: SqlCallOptions): Promise<SqlError | undefined> {
+    const control = findTransactionControl(sql)
+    const isNestedRollback = control === 'rollback' && this.#hadChangesAtBegin && this.#end !== 'on-any-engine'
+    if (isNestedRollback && (await this.#isPostgres(options))) {
+      // Also warn because another client that commits this transaction might never see the error.
+      this.#connection.onProblem?.('early-end')
+      const message = 'ROLLBACK also discarded the changes made before the nested BEGIN: use a savepoint instead'
+      return new SqlError('permanent', message, { errorName: 'TransactionOver' })
+    }
+
+    this.#hadChangesAtBegin ||= control === 'begin' && this.#hasChanges
+    this.#hasChanges ||= hasChangedRows
+    this.#noteStatement(control)
+    return undefined
+  }
+
+  /** A `COMMIT` can succeed although its response is lost, and MySQL commits before it tries to run DDL. */
+  noteFailure(sql: string, { kind }: SqlError): void {
+    const control = findTransactionControl(sql)
+    const wasCommitRejected = control === 'commit' && (kind === 'rolled-back' || kind === 'permanent')
+    if (control !== 'rollback' && !wasCommitRejected) {
+      this.#noteStatement(control)
+    }
+  }
+
+  noteConfirmedCommit(): void {
+    this.#end = 'on-any-engine'
+    this.#lastCall = 'commit'
+  }
+
+  /** Returns whether a statement or a commit ended the transaction. When unsure, returns true to disable retries. */
+  async hasEnded(): Promise<boolean> {
+    return this.#end === 'only-on-mysql' ? !(await this.#isPostgres()) : this.#end === 'on-any-engine'
+  }
+
+  /** Returns whether statements followed an early end, so that finding an earlier row doesn't prove their commit. */
+  async hasLaterWork(): Promise<boolean> {
+    return this.#lastCall !== 'commit' && (await this.hasEnded())
+  }
+
+  #noteStatement(control: TransactionControl | undefined): void {
+    // As the first statement, MySQL's BEGIN has nothing to commit and starts an equivalent transaction.
+    const commitsOnMysql = control === 'mysql-commit' || (control === 'begin' && this.#lastCall !== 'none')
+    if (control === 'commit' || control === 'rollback') {
+      this.#end = 'on-any-engine'
+    } else if (commitsOnMysql && this.#end === 'none') {
+      this.#end = 'only-on-mysql'
+    }
+    this.#lastCall = control === 'commit' ? 'commit' : 'other'
+
+    // Don't query the version just for a warning. It's known once the client has written an event or an inbox record.
+    if (this.#end === 'on-any-engine' || (this.#end === 'only-on-mysql' && this.#connection.isKnownToBeMysql())) {
+      this.#connection.onProblem?.('early-end')
+    }
+  }
+
+  async #isPostgres(options?: SqlCallOptions): Promise<boolean> {
+    return /^PostgreSQL/i.test(await this.#connection.serverVersion(options).catch(() => ''))
+  }
+}
