@@ -99,4 +99,20 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     replace: 'queuedCommands.peekBack()',
     killers: example("a statement queued behind a deadlocked statement isn't autocommitted"),
   },
+  {
+    name: 'retry-after-an-early-commit',
+    breaks: "a transaction is retried although a helper's COMMIT already stored part of it",
+    file: 'src/db/data-api/unit-of-work.ts',
+    find: 'if (invitesRetry(result) &&',
+    replace: 'if (false &&',
+    killers: [{ file: 'test/db/library.test.ts', test: 'end early are never repeated with /data-api' }],
+  },
+  {
+    name: 'hide-a-nested-rollback',
+    breaks: "a transaction succeeds although a helper's ROLLBACK discarded its earlier changes",
+    file: 'src/db/data-api/early-end.ts',
+    find: 'if (isNestedRollback &&',
+    replace: 'if (false &&',
+    killers: [{ file: 'test/db/early-end.test.ts', test: 'fails if it discards earlier changes' }],
+  },
 ]
