@@ -19,14 +19,24 @@ const EARLY_END_SHARE = 0.25
 
 for (const [index, driver] of drivers.entries()) {
   // Each driver gets different plans.
-  const options = { driver, driverSeed: seed + index, numRuns: Math.ceil(planCount * driver.share) }
-  testPlans("random transactions satisfy the writer's and inbox's invariants", plans, options)
+  const driverSeed = seed + index
+  const numRuns = Math.ceil(planCount * driver.share)
+  const timeout = shrinkMs + 30_000 + numRuns * 1_000
+
+  test(
+    `random transactions satisfy the writer's and inbox's invariants with ${driver.name} (OUTBOX_SEED=${seed})`,
+    { timeout },
+    () => expectRulesHold(driver, plans, { seed: driverSeed, numRuns }),
+  )
 
   // A joined transaction always belongs to the caller.
   if (driver.name !== 'joinTransaction') {
     const ownedPlans = driver.name === '/data-api' ? earlyEndPlans : earlyEndPlans.map(toConsumerPlan)
-    const numRuns = Math.ceil(options.numRuns * EARLY_END_SHARE)
-    testPlans('random transactions that end early are never repeated', ownedPlans, { ...options, numRuns })
+    test(
+      `random transactions that end early are never repeated with ${driver.name} (OUTBOX_SEED=${seed})`,
+      { timeout },
+      () => expectRulesHold(driver, ownedPlans, { seed: driverSeed, numRuns: Math.ceil(numRuns * EARLY_END_SHARE) }),
+    )
   }
 }
 
@@ -35,27 +45,23 @@ function toConsumerPlan(plan: Plan): Plan {
   return { ...plan, role: 'consumer', catchesErrors: false }
 }
 
-function testPlans(
-  title: string,
+async function expectRulesHold(
+  driver: Driver,
   arbitraryPlans: fc.Arbitrary<Plan>,
-  { driver, driverSeed, numRuns }: { driver: Driver; driverSeed: number; numRuns: number },
-): void {
-  const timeout = shrinkMs + 30_000 + numRuns * 1_000
+  options: { readonly seed: number; readonly numRuns: number },
+): Promise<void> {
+  let shrinkUntilMs = Infinity
+  const property = fc.asyncProperty(arbitraryPlans, async (plan) => {
+    if (Date.now() > shrinkUntilMs) {
+      return
+    }
+    const calls = await play(database, driver, plan)
+    const violations = brokenRules(calls)
+    if (violations.length > 0) {
+      shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
+    }
 
-  test(`${title} with ${driver.name} (OUTBOX_SEED=${seed})`, { timeout }, async () => {
-    let shrinkUntilMs = Infinity
-    const property = fc.asyncProperty(arbitraryPlans, async (plan) => {
-      if (Date.now() > shrinkUntilMs) {
-        return
-      }
-      const calls = await play(database, driver, plan)
-      const violations = brokenRules(calls)
-      if (violations.length > 0) {
-        shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
-      }
-
-      expect(violations, calls.map(describeCall).join('\n')).toEqual([])
-    })
-    await fc.assert(property, { seed: driverSeed, numRuns, plugins: [fc.unbiased()], includeErrorInReport: true })
+    expect(violations, calls.map(describeCall).join('\n')).toEqual([])
   })
+  await fc.assert(property, { ...options, plugins: [fc.unbiased()], includeErrorInReport: true })
 }

@@ -105,7 +105,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: 'src/db/data-api/unit-of-work.ts',
     find: 'if (invitesRetry(result) &&',
     replace: 'if (false &&',
-    killers: [{ file: 'test/db/library.test.ts', test: 'end early are never repeated with /data-api' }],
+    killers: [{ file: 'test/db/library.test.ts', test: 'that end early are never repeated' }],
   },
   {
     name: 'hide-a-nested-rollback',
