@@ -7,12 +7,14 @@ import {
   createInbox,
   createOutbox,
   fromSqs,
+  NonRetryableError,
   sqsHandler,
 } from '../../src/client/drivers/data-api.js'
 import type { EventHandlers, DataApiTransaction, NewEvent } from '../../src/client/drivers/data-api.js'
 import { startLocalConsumer, type LocalConsumerOptions } from '../../src/local/consumer/consumer.js'
 import { receivedEvent, sqsEvent } from '../../src/local/testing.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
+import { createFakeSqs } from '../support/library/fake-sqs.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { startTestStack } from '../support/local-stack/test-stack.js'
 import { holdTimers } from '../support/relay/held-timers.js'
@@ -117,6 +119,59 @@ test('a restarted FIFO consumer applies its new filter and blocks a group until 
     [1],
   )
   expect(stderrSpy).toHaveBeenCalledWith(expect.stringContaining(`will move to ${QueueUrl}`))
+})
+
+test.for([
+  ['standard', 'bus'],
+  ['FIFO', 'ordered'],
+] as const)(
+  'with the sqs option, a %s consumer retries a brief failure and dead-letters a permanent one after one run',
+  async ([, from]) => {
+    const stderrSpy = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+    const warnSpy = vi.spyOn(console, 'warn').mockReturnValue()
+    onTestFinished(() => [stderrSpy, warnSpy].forEach((spy) => spy.mockRestore()))
+
+    const runs: unknown[] = []
+    function handle({ data }: { data: unknown }): Promise<void> {
+      const { kind } = data as { kind: string }
+      const isFirstRun = !runs.includes(kind)
+      runs.push(kind)
+      if (kind === 'permanent') {
+        return Promise.reject(new NonRetryableError('invalid'))
+      }
+      return kind === 'brief' && isFirstRun ? Promise.reject(new Error('down')) : Promise.resolve()
+    }
+    const name = `quick-${from}`
+    const options = { sqs, onFailure: () => undefined }
+    const handler = sqsHandler(createInbox({ consumer: name, database }), { [name]: handle }, options)
+    const consumer = await startLocalConsumer({ name, from, events: [name], handler, maxReceiveCount: 13 })
+    onTestFinished(() => consumer.stop())
+
+    const step = { eventType: name, orderingKey: name, destination: from }
+    await publish(...['permanent', 'brief', 'later'].map((kind) => ({ ...step, payload: { kind } })))
+
+    const expectedRuns = ['permanent', 'brief', 'brief', 'later']
+    await expect.poll(() => runs.length).toBe(expectedRuns.length)
+    expect(from === 'bus' ? runs.toSorted() : runs).toEqual(from === 'bus' ? expectedRuns.toSorted() : expectedRuns)
+    const { Messages } = await sqs.receiveMessage({ QueueUrl: consumer.deadLetterQueueUrl, WaitTimeSeconds: 10 })
+    expect(Messages?.map((message) => fromSqs(message).data as unknown)).toEqual([{ kind: 'permanent' }])
+    expect(stderrSpy.mock.calls).toEqual([[expect.stringContaining('will move to')]])
+    expect(warnSpy).not.toHaveBeenCalled()
+  },
+)
+
+test('the sqs option makes no calls for a batch from stack.receive', async () => {
+  const client = createFakeSqs(5, 30)
+  const handlers = { Received: () => Promise.reject(new Error('down')) }
+  const options = { sqs: client, onFailure: () => undefined }
+  const handler = sqsHandler(createInbox({ consumer: 'received', database }), handlers, options)
+  await stack.receive('bus')
+  await publish({ eventType: 'Received', payload: {} })
+
+  const { batchItemFailures } = await handler(await stack.receive('bus'))
+
+  expect(batchItemFailures).toHaveLength(1)
+  expect(client.getQueueUrl).not.toHaveBeenCalled()
 })
 
 test.for([

@@ -178,9 +178,9 @@ describe('an SQS message that a consumer fails to handle', () => {
     const lines = log.mock.calls.map(([line]) => String(line))
     expect(lines).toEqual([
       expect.stringMatching(
-        /^Event e1 \(Reserved\) was not handled and will be redelivered: error 23505 \(its message .*\)\n +at /,
+        /^Event e1 \(Reserved\) was not handled and will be redelivered \(attempt 1\): error 23505 \(its message .*\)\n +at /,
       ),
-      `Message ${second!.messageId} was not handled and will be redelivered: InvalidEventError: the message is not an outbox event: it has a body that is not valid JSON`,
+      `Message ${second!.messageId} was not handled and will be redelivered (attempt 1): InvalidEventError: the message is not an outbox event: it has a body that is not valid JSON`,
     ])
     expect(lines.join()).not.toContain('secret')
 

@@ -11,7 +11,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     name: 'delete-a-failed-message',
     breaks: 'a message whose handler failed is not reported, so Lambda deletes it',
     file: HANDLER,
-    find: 'batchItemFailures.push({ itemIdentifier: messageId })',
+    find: 'failures.push({ record, error: cause })',
     replace: '',
     killers: [{ file: HANDLER_TESTS, test: 'is redelivered without the successful messages' }],
   },
@@ -82,7 +82,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
   {
     name: 'log-whole-errors-in-production',
     breaks: 'the default log entry contains payload data',
-    file: 'src/client/inbox/sqs-handler.ts',
+    file: 'src/client/inbox/sqs-failure.ts',
     find: 'Object.hasOwn(toFields(context), LOGS_WHOLE_ERRORS)',
     replace: 'true',
     killers: [{ file: 'test/unit/client/sqs-handler.test.ts', test: "includes the error's name" }],

@@ -2,6 +2,7 @@ import { withTwin, type Mutant } from './mutant.js'
 import { mutantsOfActions } from './actions.js'
 import { mutantsOfAdoption } from './adoption.js'
 import { mutantsOfBuses } from './buses.js'
+import { mutantsOfConsumerRetries } from './consumer-retries.js'
 import { mutantsOfConsumers } from './consumers.js'
 import { mutantsOfDebezium } from './debezium.js'
 import { mutantsOfErasure } from './erasure.js'
@@ -57,6 +58,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfTransactions,
   ...mutantsOfAdoption,
   ...mutantsOfConsumers,
+  ...mutantsOfConsumerRetries,
   ...mutantsOfTheDoorbell,
   ...mutantsOfTheConsole,
   ...mutantsOfTheTakeover,

@@ -1,0 +1,72 @@
+// Describes a failed message for `onFailure` and the default logger.
+import type { ReceivedEvent } from '../../core/model/received-event.js'
+import { LOGS_WHOLE_ERRORS, formatErrorWithoutValues } from './failure-text.js'
+import { toFields } from './message-content.js'
+import { fromSqs, type SqsRecord } from './sqs-record.js'
+
+/** A message that failed and will be redelivered. */
+export interface FailedMessage {
+  /** The SQS message ID. */
+  readonly messageId: string
+  /** The event ID. Undefined if the message couldn't be parsed. */
+  readonly eventId: string | undefined
+  /** The event type. Undefined if the message couldn't be parsed. */
+  readonly eventType: string | undefined
+  /** The attempt number, starting at 1. Not enumerable. */
+  readonly attempt?: number | undefined
+  /** The parsed event, including its payload. Not enumerable. */
+  readonly event?: ReceivedEvent | undefined
+}
+
+/** Hides `attempt` and `event` from callbacks that log or compare the whole object. */
+export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedMessage {
+  const { messageId, attributes } = toFields(record)
+  const attempt = Number(toFields(attributes)['ApproximateReceiveCount']) || undefined
+  return Object.defineProperties(
+    { messageId: String(messageId), eventId: event?.id, eventType: event?.type },
+    // Use a getter because the console's `%o` format also prints values that aren't enumerable.
+    { attempt: { value: attempt }, event: { get: () => event } },
+  )
+}
+
+/** Logs what failed and where. Omits any text that may quote the payload, except under the local consumer. */
+export function logFailure(error: unknown, message: FailedMessage, context: unknown): void {
+  const summary = formatSummary(message, 'handled')
+
+  const isLocal = Object.hasOwn(toFields(context), LOGS_WHOLE_ERRORS)
+  // With a second argument, the console treats the first as a format string.
+  const parts = isLocal ? [summary.replaceAll('%', '%%'), error] : [`${summary} ${formatErrorWithoutValues(error)}`]
+  // oxlint-disable-next-line no-console -- the default logger writes to the Lambda log
+  console.error(...parts)
+}
+
+/**
+ * Logs a skipped message because it still uses a delivery attempt and can reach the dead-letter queue without ever
+ * failing.
+ */
+export function logUntried(record: SqsRecord): void {
+  let event: ReceivedEvent | undefined
+  try {
+    event = fromSqs(record)
+  } catch {
+    // The parse error is reported when the message is actually processed.
+  }
+
+  const summary = formatSummary(buildFailedMessage(record, event), 'tried')
+  // oxlint-disable-next-line no-console -- as in logFailure
+  console.error(`${summary} an earlier message in its FIFO message group failed`)
+}
+
+function formatSummary({ messageId, attempt, event }: FailedMessage, verb: 'handled' | 'tried'): string {
+  const details: string[] = []
+  if (attempt !== undefined) {
+    details.push(`attempt ${attempt}`)
+  }
+  if (typeof event?.subject === 'string') {
+    details.push(`aggregate ${JSON.stringify(event.subject)}`)
+  }
+
+  const name = event === undefined ? `Message ${messageId}` : `Event ${event.id} (${event.type})`
+  const suffix = details.length === 0 ? '' : ` (${details.join(', ')})`
+  return `${name} was not ${verb} and will be redelivered${suffix}:`
+}
