@@ -116,7 +116,7 @@ test.each([
 ])(
   'the runbook\'s commands inspect and redrive the DLQ for a consumer of the destination named "%s"',
   async (from, getEventId) => {
-    const [peek, search, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
+    const [peek, search, moveToSource, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
       runbook,
       '## Dead letters',
     )
@@ -158,6 +158,12 @@ test.each([
     values['queue URL'] = (await aws('listDeadLetterSourceQueues', findQueue, values)).queueUrls.join()
     values['queue ARN'] = (await aws('getQueueAttributes', describeQueue, values)).Attributes['QueueArn']
     values['dead-letter queue ARN'] = (await aws('getQueueAttributes', describeDlq, values)).Attributes['QueueArn']
+
+    // The short form redrives the consumer's failure, but not the message that never reached its queue.
+    await aws('startMessageMoveTask', moveToSource, values)
+    await expect.poll(() => effects).toEqual([`OrderPlaced ${from}`])
+    expect(await countMessages(QueueUrl)).toBe('1')
+
     await aws('startMessageMoveTask', move, values)
 
     expect((await aws('listMessageMoveTasks', listTasks, values)).Results).toMatchObject([{ Status: 'COMPLETED' }])

@@ -51,6 +51,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
   'reference/runbook.md#Dead letters': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: [
+      'aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>"',
       'aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>" --destination-arn "<queue ARN>"',
     ],
   },
