@@ -4,7 +4,7 @@
 -- Actions:
 --   send          Makes the events due now, overriding any retry delay, schedule or backoff.
 --   redrive       Retries failed events at their original position in the queue.
---   release       Clears the keys of failed events so that later events can continue.
+--   release       Clears the ordering keys of failed events so that later events can continue.
 --   reroute       Moves the events to p_target, preserving their position.
 --   discard       Removes the events without delivering them.
 --   acknowledge   Prevents the events from triggering alarms.

@@ -1,8 +1,8 @@
 -- Serializes operations such as replays, repairs and cleanup so that each one sees the previous
 -- one's changes to events and receipts.
 --
--- A function must call this procedure before reading anything. It has a single snapshot, which
--- starts at its first SELECT.
+-- A function that needs this lock must take it before reading anything. A function has a single
+-- snapshot, which starts at its first SELECT.
 CREATE PROCEDURE outbox.lock_history()
 MODIFIES SQL DATA
 BEGIN

@@ -1,5 +1,5 @@
--- Returns a column's corrected value from the JSON object p_values, which can be text or NULL. If
--- p_values doesn't include the column, returns p_stored.
+-- Returns a column's corrected value from the JSON object p_values. The value can be text or NULL.
+-- If p_values doesn't include the column, returns p_stored.
 CREATE FUNCTION outbox.corrected_value(p_values JSON, p_column VARCHAR(64), p_stored LONGTEXT)
 RETURNS LONGTEXT
 NO SQL

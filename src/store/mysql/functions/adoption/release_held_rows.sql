@@ -33,7 +33,8 @@ BEGIN
     WHERE source = p_source
       AND position = v_position;
 
-    -- Skip the row if it was erased after the cursor opened, or if it was already sent.
+    -- Skip the row if it was erased after the cursor opened. Also skip rows without an ordering
+    -- key, which were sent immediately (is_sent).
     IF ROW_COUNT() = 1 AND NOT v_is_sent THEN
       SET v_outcome = send_row(
         'new', NULL, p_source, v_source_id, v_event_type, v_event_version, v_aggregate_type, v_aggregate_id, v_ordering_key,

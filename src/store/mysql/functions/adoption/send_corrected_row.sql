@@ -4,7 +4,8 @@
 -- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}.
 --
 -- Returns one of these values:
---   sent         The event was written, or the row passed validation.
+--   sent         The event was written, the row passed validation, or p_request is already
+--                in the audit log.
 --   duplicate    An identical event already exists.
 --   gone         The row doesn't exist.
 --   Other text   The reason that the row is still invalid. The row isn't changed.

@@ -19,7 +19,7 @@ BEGIN
   CALL find_expired_events(p_retention_seconds, p_max_rows, p_from, v_candidates, v_last);
 
   -- Skip events that still have a lock row for their idempotency key. A writer that repeats the key
-  -- locks the event, so prune_locks() deletes these events using SKIP LOCKED.
+  -- locks the event, so leave these events to prune_locks(), which can skip keys that are locked.
   SELECT JSON_ARRAYAGG(expired.id)
   INTO v_expired
   FROM JSON_TABLE(v_candidates, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
@@ -34,7 +34,7 @@ BEGIN
     WHERE event.id = expired.id
   ) IS NULL;
 
-  -- Find the events that still exist because prune_locks() might have deleted some of them.
+  -- prune_locks() might already have deleted some of the events, so find the ones that remain.
   SELECT JSON_ARRAYAGG(event.id)
   INTO v_events
   FROM JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
@@ -66,7 +66,7 @@ BEGIN
   RETURN JSON_OBJECT(
     'deleted', COALESCE(JSON_LENGTH(v_expired), 0),
     -- Resume at the same timestamp because more receipts might share it. If every event in the
-    -- batch was skipped, move past it and leave those events to the next cleanup run.
+    -- batch was skipped, move past the timestamp and leave those events to the next cleanup run.
     'next_at', CAST(v_last + INTERVAL IF(v_expired IS NULL, 1, 0) MICROSECOND AS CHAR)
   );
 END

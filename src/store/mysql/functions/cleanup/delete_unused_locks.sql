@@ -1,5 +1,5 @@
 -- Deletes the writer_locks rows in p_taken, along with their guard rows, if no event uses their
--- key. p_taken comes from take_writer_locks().
+-- key. p_taken comes from take_writer_locks(). For guard rows, see ADR 14.
 --
 -- The row for an idempotency key must exist as long as its event does (see prune_locks.sql). The
 -- row for an ordering key must exist while events with that key are queued (see

@@ -111,7 +111,7 @@ BEGIN
   WHERE (writer_locks.queued_at > UTC_TIMESTAMP() - INTERVAL 1 HOUR) IS NOT TRUE
   FOR UPDATE OF writer_locks SKIP LOCKED;
 
-  -- Omit the is_lock condition so that the guard rows are also deleted.
+  -- Omit the is_lock condition so that the guard rows (see ADR 14) are also deleted.
   DELETE writer_locks
   FROM JSON_TABLE(v_locked, '$[*]' COLUMNS (
     kind VARCHAR(11) COLLATE utf8mb4_0900_bin PATH '$[0]',

@@ -1,8 +1,9 @@
 -- Hands the relay's records over to Debezium atomically and in order.
 --
 -- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType",
--- "traceparent"}. Null fields must be omitted. A shaped record has these fields instead of "value":
---   shape     The record's shape, which is appended to its route.
+-- "traceparent"}. Null fields must be omitted. A shaped record (see
+-- src/destinations/debezium/shape.ts) has these fields instead of "value":
+--   shape     Tells the connector which headers the record has. It's appended to the topic.
 --   base64    The encoded value. Omitted for a tombstone.
 --   headers   The values of the mapped headers, under the keys "1" to "8".
 CREATE FUNCTION outbox.hand_over_records(p_topic VARCHAR(255), p_records LONGTEXT)

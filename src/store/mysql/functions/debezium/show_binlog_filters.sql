@@ -9,7 +9,7 @@ BEGIN
   DECLARE EXIT HANDLER FOR access_denied BEGIN END;
 
   BEGIN
-    -- Fall back to the statement's name before MySQL 8.2.
+    -- MySQL 8.2 renamed this statement, so fall back to the old name on earlier versions.
     DECLARE EXIT HANDLER FOR syntax_error PREPARE outbox_log_status FROM 'SHOW MASTER STATUS';
     PREPARE outbox_log_status FROM 'SHOW BINARY LOG STATUS';
   END;

@@ -1,5 +1,5 @@
--- Writes one shaped Kafka record to the binary log. For the fields in p_record, see
--- hand_over_records.sql. The check_feed_topic trigger validates the shape.
+-- Writes one shaped Kafka record to the binary log. For shaped records and the fields in p_record,
+-- see hand_over_records.sql. The check_feed_topic trigger checks the topic and the shape's format.
 CREATE PROCEDURE outbox.write_shaped_feed(p_topic VARCHAR(255), p_record JSON)
 MODIFIES SQL DATA
 BEGIN

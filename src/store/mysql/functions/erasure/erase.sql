@@ -6,8 +6,8 @@
 CREATE PROCEDURE outbox.erase(p_selector LONGTEXT, p_actor LONGTEXT, p_reason LONGTEXT, p_request LONGTEXT)
 MODIFIES SQL DATA
 BEGIN
-  -- A prepared statement accepts only session variables. Clear them even after an error so that the
-  -- session doesn't retain the value being erased.
+  -- A prepared statement accepts only session variables. The selector and the reason can contain
+  -- the value being erased, so clear those two variables even after an error.
   DECLARE EXIT HANDLER FOR SQLEXCEPTION
   BEGIN
     SET @outbox_selector = NULL, @outbox_reason = NULL;

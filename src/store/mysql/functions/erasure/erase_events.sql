@@ -79,8 +79,8 @@ BEGIN
   CALL delete_unused_locks(v_locks);
   CALL wake(v_queued);
 
-  -- Delete the key floors because each contains a hash of its key. This only slows down the next
-  -- search for the key's head.
+  -- Delete the ordering keys' floors (see key_floor.sql) because each contains a hash of its key.
+  -- This only slows down the next search for the key's oldest queued event.
   DELETE known
   FROM destinations destination
   STRAIGHT_JOIN JSON_TABLE(v_floors, '$[*]' COLUMNS (slot INT PATH '$')) item
@@ -88,8 +88,8 @@ BEGIN
     ON known.destination = destination.name
     AND known.slot = item.slot;
 
-  -- If a destination rejected one of these events, its last error might quote the event. The
-  -- keep_pause trigger preserves the reason for an operator's pause.
+  -- If a destination rejected one of these events, its last error might quote the event, so redact
+  -- that error. The keep_pause trigger preserves the reason for an operator's pause.
   UPDATE destinations
   SET error = '[erased]'
   WHERE error IS NOT NULL

@@ -5,8 +5,8 @@
 -- lost response. The entry never contains the selector's value.
 --
 -- The "events" step erases the matching events. The "errors", "audit", "locks" and "others" steps
--- remove the value from all other data, and the "swept" flag tracks this sweep. The erasure is done
--- when a complete search after the sweep finds no events.
+-- then sweep the rest of the outbox for the value, and the "swept" flag tracks this sweep. The
+-- erasure is done when a complete search after the sweep finds no events.
 --
 -- If a value with leading or trailing whitespace didn't match anything, the "trimmed" step searches
 -- again without the whitespace and raises an error if that matches.
@@ -155,8 +155,8 @@ BEGIN
     COMMIT;
   END;
 
-  -- The erasure is waiting for leased or locked events. Sleep here so that the caller can loop
-  -- without adding a delay.
+  -- If the erasure is waiting, for example for leased or locked events, sleep here so that the
+  -- caller can loop without adding a delay.
   IF v_waiting > 0 AND v_step = 'events' AND v_after IS NULL THEN
     DO SLEEP(c_wait_seconds);
   END IF;

@@ -19,7 +19,8 @@ BEGIN
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
-  -- Search for each spelling separately so that each search can follow the index order.
+  -- Search for each spelling (see spellings.sql) separately so that each search can follow the
+  -- index order.
   DECLARE v_spellings JSON DEFAULT IF(v_by IN ('aggregateId', 'orderingKey'), spellings(v_value), NULL);
   DECLARE v_spelling INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.spelling')), 1);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));

@@ -97,8 +97,8 @@ BEGIN
         LIMIT c_page_events
       ) page;
 
-      -- The blocker qualifies if no events remain behind it. An erasure by ID has only one batch,
-      -- so its blockers always qualify.
+      -- Add the blocker to p_found if the search reached the key's last event without a match. An
+      -- erasure by ID has only one batch, so its blockers are always added.
       IF v_page_end IS NULL OR v_by = 'ids' THEN
         SET p_found = JSON_ARRAY_APPEND(p_found, '$', CONCAT_WS(' ', v_name, v_reroutes));
         ITERATE each_blocker;
@@ -132,8 +132,8 @@ BEGIN
         LIMIT 1
       ) first_match;
 
-      -- The next event is a match, so move on to the next blocker. The time limit is checked only
-      -- after the cursor advances, so the search finishes even if every call is slow.
+      -- If a match directly follows the cursor, omit this blocker from p_found. The time limit is
+      -- checked only after the cursor advances, so the search finishes even if every call is slow.
       IF v_match = v_position + 1 THEN
         ITERATE each_blocker;
       END IF;

@@ -17,8 +17,8 @@ BEGIN
   DECLARE v_ids, v_refused, v_held, v_counts JSON;
   DECLARE v_adopted INT;
 
-  -- Search the rows from adopted tables after the last event. Only their cursor has a "table"
-  -- field.
+  -- Search the events first, and then the rows from adopted tables. The cursor has a "table" field
+  -- only during the second search.
   IF JSON_EXTRACT(p_after, '$.table') IS NULL THEN
     CALL find_erasable(v_selector, v_after, v_ids);
   END IF;

@@ -37,7 +37,8 @@ BEGIN
   ELSE
     SET v_value = JSON_UNQUOTE(JSON_EXTRACT(v_selector, CONCAT('$.', v_by)));
     -- mentions() ignores backslashes, so they don't count toward the minimum length. It also
-    -- doesn't decode escaped control characters, so reject those.
+    -- doesn't decode escaped control characters, so reject a value that contains a control
+    -- character.
     IF v_by = 'containing' AND (
       CHAR_LENGTH(REPLACE(REPLACE(v_value, ' ', ''), CHAR(92 USING utf8mb4), '')) < c_min_text_chars
       OR REGEXP_LIKE(v_value, '[\\x00-\\x1f]')

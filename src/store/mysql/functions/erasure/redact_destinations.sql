@@ -1,4 +1,5 @@
--- Redacts each destination's last error or pause reason if it contains the selector's value.
+-- Redacts each destination's last error or pause reason if it contains the selector's value. A
+-- value shorter than c_min_value_chars is redacted only from the reason for an operator's pause.
 -- p_selector comes from read_selector().
 CREATE PROCEDURE outbox.redact_destinations(p_selector JSON)
 MODIFIES SQL DATA
@@ -6,7 +7,8 @@ BEGIN
   -- A shorter value could match a status code or port in an error.
   DECLARE c_min_value_chars INT DEFAULT 6;
   -- Matches the reasons that a deployment uses to recognize its own pauses. A short value such as 1
-  -- could accidentally match an ARN in them, so it must not cause them to be redacted.
+  -- could accidentally match an ARN in such a reason, so these reasons aren't redacted for short
+  -- values.
   DECLARE c_deployment TEXT DEFAULT
     '^(The destination has been renamed, and its|The bus or topic is new to this outbox)';
 

@@ -1,9 +1,10 @@
 -- Searches one page of the queue and the receipts for the selector's value, and redacts the errors
 -- that contain it. A request's error is stored for every event in that request, so any event's
--- error might quote the value.
+-- error might quote the value. Errors aren't redacted if the value is shorter than
+-- c_min_value_chars.
 --
--- Sets p_orphans to the IDs of manually deleted events if their remaining rows contain the value in
--- the ordering key.
+-- Sets p_orphans to the IDs of manually deleted events whose remaining queue rows or receipts
+-- contain the value in their ordering key.
 --
 -- p_selector comes from read_selector(). p_after is the cursor. Specify NULL for the first call,
 -- and repeat until it's NULL again.

@@ -1,6 +1,6 @@
--- Returns an audit entry's filter with the selector's value and the IDs in p_ids removed. Each ID
--- is replaced with the nil UUID to preserve the list's length. p_selector comes from
--- read_selector(), and p_ids is a JSON array.
+-- Returns an audit entry's filter with each field in c_fields redacted if it contains the
+-- selector's value. In the filter's list of IDs, each ID from p_ids is replaced with the nil UUID
+-- to preserve the list's length. p_selector comes from read_selector(), and p_ids is a JSON array.
 CREATE FUNCTION outbox.redact_filter(p_filter JSON, p_selector JSON, p_ids JSON)
 RETURNS JSON
 READS SQL DATA

@@ -1,5 +1,5 @@
--- Returns whether a floor set at p_set_at must be renewed. Its short lifetime limits the delay for
--- an event that appears below it.
+-- Returns whether a floor (see renew_floor.sql) that was set at p_set_at must be renewed. A floor's
+-- short lifetime limits the delay for an event that appears below it.
 CREATE FUNCTION outbox.has_floor_expired(p_set_at DATETIME(3))
 RETURNS BOOLEAN
 READS SQL DATA

@@ -1,6 +1,6 @@
--- Returns an ordering key's floor at a destination. No event with that key is queued below this
--- seq, now or later in the same epoch. If no floor is stored, the result is lower than any seq. For
--- details, see raise_key_floors.sql.
+-- Returns an ordering key's floor at a destination. This is a seq below which no event with that
+-- key is queued, now or later in the same epoch (see key_floor_epoch.sql). If no floor is stored
+-- for p_epoch, the result is lower than any seq. For details, see raise_key_floors.sql.
 CREATE FUNCTION outbox.key_floor(p_destination VARCHAR(255), p_key VARCHAR(255), p_epoch VARCHAR(100))
 RETURNS BIGINT
 READS SQL DATA

@@ -1,6 +1,6 @@
--- Returns the current epoch for a destination's key floors, or NULL if its queue has no floor. A
--- key floor is valid only in the epoch that stored it, so a new epoch invalidates all key floors
--- without deleting any rows.
+-- Returns the current epoch for a destination's key floors (see key_floor.sql), or NULL if its
+-- queue has no floor (see renew_floor.sql). A key floor is valid only in the epoch that stored it,
+-- so a new epoch invalidates all key floors without deleting any rows.
 --
 -- The epoch changes in two cases:
 --   1. The queue gets a floor after a period without renewals. This prevents key floors from

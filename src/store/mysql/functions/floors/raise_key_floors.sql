@@ -1,10 +1,13 @@
--- Raises the floor for each ordering key in p_taken, a JSON array of seq values, to the key's head.
--- Later searches for a head start at the floor, which skips the key's dead index records.
+-- Raises the floor (see key_floor.sql) of each claimed ordering key to the key's head, which is its
+-- oldest queued event. p_taken is a JSON array of the claimed events' seq values. Later searches
+-- for a head start at the floor, which skips the key's dead index records.
 --
--- To preserve order, an event must never be queued below its key's floor. A writer holds the key's
--- lock while allocating seq, so a snapshot that includes one written event includes all earlier
--- events with that key. Only reroute() and operator actions can add an event below a head. The
--- conditions below handle reroute(), and key_floor_epoch() handles operator actions.
+-- To preserve order, an event must never be queued below its key's floor. A writer locks the key
+-- before allocating seq and holds the lock until it commits, so a snapshot that includes an event
+-- queued by a writer also includes all earlier events with that key. If a writer queued the head,
+-- only reroute() and operator actions can add an event below it. The conditions below skip heads
+-- that a writer might not have queued and keys that reroute() could affect. key_floor_epoch()
+-- handles operator actions.
 --
 -- The key_floors table is a cache with a fixed number of slots, so it doesn't need cleanup. If a
 -- key loses its slot, its next search just takes longer.

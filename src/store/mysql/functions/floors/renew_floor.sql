@@ -1,9 +1,11 @@
 -- Sets a destination's floor if many dead index records precede its first due event, and removes
--- the floor otherwise. A floor is a low-water mark. Searches for first attempts start there to skip
--- dead records that InnoDB can't purge while an old snapshot is held.
+-- the floor otherwise. A floor is a low-water mark for next_at. Searches for first attempts (see
+-- lease_events.sql) start there to skip dead records that InnoDB can't purge while an old snapshot
+-- is held.
 --
--- An event can appear below the floor, for example when a long-running transaction commits. It's
--- found after the floor expires, when claim() calls this procedure again.
+-- The floor is only a hint. An event can appear below it, for example when a long-running
+-- transaction commits. That event is found after the floor expires, when claim() calls this
+-- procedure again.
 --
 -- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.renew_floor(p_destination VARCHAR(255))
@@ -14,10 +16,10 @@ BEGIN
   DECLARE c_slow_search_us INT DEFAULT 2000;
   -- Require multiple slow searches because one might just have waited for the CPU or disk.
   DECLARE c_searches_for_new_floor INT DEFAULT 3;
-  -- The floor doesn't delay an event that's committed within this time of being written.
+  -- Set the floor at least this far in the past so that ordinary transactions have time to commit.
   DECLARE c_slack_seconds INT DEFAULT 1;
-  -- Start a new epoch if renewals stop for longer than this, because the database might have been
-  -- restored.
+  -- Start a new epoch (see key_floor_epoch.sql) if renewals stop for longer than this, because the
+  -- database might have been restored.
   DECLARE c_max_break_seconds INT DEFAULT 10;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);

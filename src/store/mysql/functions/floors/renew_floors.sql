@@ -1,9 +1,9 @@
--- Renews the expired floors for p_destinations, a JSON array of names. The caller must hold the
--- destination locks.
+-- Renews the expired floors (see renew_floor.sql) for p_destinations, a JSON array of names. The
+-- caller must hold the destination locks.
 --
--- A relay might stop after an empty claim that allowed all suspects, so that claim must also find
--- events below the floors. It sets p_is_exhaustive, which additionally renews every floor that has
--- no due first attempts above it.
+-- A relay might stop after an empty claim that allowed all suspects (see claim.sql). Such a claim
+-- must therefore also find events below the floors. It sets p_is_exhaustive, which additionally
+-- renews every floor that has no due first attempts above it.
 CREATE PROCEDURE outbox.renew_floors(p_destinations JSON, p_is_exhaustive BOOLEAN)
 MODIFIES SQL DATA
 BEGIN

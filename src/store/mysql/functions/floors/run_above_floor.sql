@@ -1,5 +1,6 @@
--- If p_seq is the head for p_key, returns a JSON array with the seq values of the key's first
--- p_length events. Otherwise, returns NULL. The search starts at the key's floor.
+-- If p_seq is the oldest queued event for p_key, returns a JSON array with the seq values of up to
+-- p_length of the key's events, starting with p_seq. Otherwise, returns NULL. The search starts at
+-- the key's floor (see key_floor.sql).
 CREATE FUNCTION outbox.run_above_floor(
   p_destination VARCHAR(255),
   p_key VARCHAR(255),

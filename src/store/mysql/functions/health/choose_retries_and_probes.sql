@@ -1,7 +1,7 @@
--- Selects the preferred events, which a claim takes ahead of the front of the queue, and sets
--- p_chosen to a JSON array of their seq values. Events that an operator retried come first. They're
--- followed by probes if the circuit is half-open, or by up to p_retries previously rejected events
--- if it's closed. Only probes can exceed p_rows.
+-- Selects the preferred events, which a claim takes ahead of the oldest first attempts (see
+-- lease_events.sql), and sets p_chosen to a JSON array of their seq values. Events that an operator
+-- retried come first. They're followed by probes if the circuit is half-open, or by up to p_retries
+-- previously rejected events if it's closed. Only probes can exceed p_rows.
 --
 -- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.choose_retries_and_probes(
@@ -48,8 +48,8 @@ BEGIN
     SET v_retries = LEAST(p_retries, p_rows - v_operator_rows);
 
     IF v_is_probe AND v_operator_rows > 0 THEN
-      -- Events that an operator retried replace most probes. Add a few first attempts in case the
-      -- retried events are all rejected again.
+      -- Events that an operator retried replace most probes. Add a few first attempts so that the
+      -- retried events can't prevent new events from being tried.
       CALL choose_heads(p_destination, c_priority_first_attempt, c_probes_for_new_events, c_wide_window, p_in_flight, p_chosen);
     ELSEIF v_is_probe THEN
       -- Reserve one probe for a previously rejected event in case the destination now accepts it.

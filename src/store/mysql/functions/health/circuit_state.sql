@@ -2,7 +2,7 @@
 --   closed      Events are claimed normally.
 --   open        Nothing is claimed until paused_until, which is the end of a backoff, an operator's
 --               pause or the lease for the probes that a relay is sending.
---   half_open   paused_until is in the past, so the next claim takes probes.
+--   half_open   The circuit opened, but paused_until has passed, so the next claim takes probes.
 --
 -- The failures column counts how many consecutive times the circuit opened. Only routines in this
 -- folder interpret the circuit's columns. For a state diagram, see ADR 51.

@@ -1,6 +1,6 @@
 -- Returns whether a destination has an event that's due or waiting for a retry. It checks only the
 -- earliest event per priority. Scheduled, failed and parked events don't count, and neither do
--- suspects.
+-- suspected poison events.
 CREATE FUNCTION outbox.has_events_to_send(p_destination VARCHAR(255))
 RETURNS BOOLEAN
 READS SQL DATA

@@ -1,5 +1,5 @@
--- Returns whether a claim would find work for a destination, ignoring suspects. The arguments are
--- columns from the destination's row.
+-- Returns whether a claim would find work for a destination, ignoring suspected poison events. The
+-- arguments are columns from the destination's row.
 --
 -- Unlike on PostgreSQL, an idle half-open circuit doesn't count as work because the claim that
 -- follows each wait closes it anyway.

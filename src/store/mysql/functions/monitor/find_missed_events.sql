@@ -1,13 +1,13 @@
--- Compares one page of receipts with a consumer's inbox, and returns a MissedEventsPage as JSON.
--- ADR 62 defines a missed event.
+-- Compares one page of receipts with a consumer's inbox, and returns a MissedEventsPage (see
+-- consumer-store.ts) as JSON. ADR 62 defines a missed event.
 --
 -- p_since is a JSON object that maps each event type to the time from which the consumer must
 -- handle it. The page starts at p_from_ms and ends after about p_rows receipts or at p_until_ms.
 -- All times are in milliseconds since 1970.
 --
--- This function reads the inbox as its definer because the inbox might not exist when the
--- migration grants privileges. The inbox has no alias because MySQL would report the alias as the
--- missing table.
+-- This function reads the inbox as its definer because the inbox might not exist when the migration
+-- grants privileges. The queries don't give the inbox an alias. If the inbox is missing, MySQL's
+-- error would name the alias instead of the table.
 --
 -- FORCE INDEX makes each subquery one lookup regardless of the statistics, whereas NOT EXISTS could
 -- become an antijoin that reads the whole table. The condition on attempts is always true. Without
@@ -31,7 +31,8 @@ BEGIN
   DECLARE v_end_ms, v_first_ms, v_events, v_group_count, v_records BIGINT;
   DECLARE v_groups JSON;
 
-  -- End the page on a whole millisecond because a position can't distinguish the receipts in one.
+  -- End the page on a whole millisecond. Positions are in milliseconds, so they can't distinguish
+  -- receipts within the same millisecond.
   SELECT COALESCE(TIMESTAMPDIFF(MICROSECOND, c_epoch, MAX(page_end.at)) DIV 1000 + 1, p_until_ms)
   INTO v_end_ms
   FROM (
@@ -63,7 +64,8 @@ BEGIN
           AND inbox_events.event_id = receipt.event_id
       )
   ),
-  -- An event is checked once, at its last receipt. Replays neither delay nor repeat the check.
+  -- Check an event only at its last receipt, after it has left every queue. Ignore the receipts and
+  -- queue rows of replays so that they neither delay nor repeat the check.
   missed AS (
     SELECT /*+ NO_MERGE(unrecorded) */ DISTINCT
       unrecorded.event_id,
@@ -134,7 +136,7 @@ BEGIN
     'groups', COALESCE(v_groups, JSON_ARRAY()),
     'isPartial', v_end_ms < p_until_ms OR v_group_count > c_max_groups,
     'isNameUnknown', v_events > 0 AND v_records = 0,
-    -- Stay at the first missed event so that it's reported until it's repaired.
+    -- Stay at the first missed event so that it's reported until the inbox records it.
     'nextMs', COALESCE(v_first_ms, v_end_ms),
     'isReadOnly', @@read_only OR @@innodb_read_only OR @@transaction_read_only
   );

@@ -1,5 +1,5 @@
--- Returns the earliest next_at among a destination's suspects or, if p_suspects is false, among its
--- other events. The result can be in the future. For why this is a function, see
+-- Returns the earliest next_at among a destination's suspected poison events or, if p_suspects is
+-- false, among its other events. The result can be in the future. For why this is a function, see
 -- has_due_events.sql.
 CREATE FUNCTION outbox.first_next_at(p_destination VARCHAR(255), p_suspects BOOLEAN)
 RETURNS DATETIME(3)

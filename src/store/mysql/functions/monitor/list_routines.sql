@@ -1,5 +1,5 @@
--- Lists the outbox's routines and triggers for `outbox doctor`. Operators can't query
--- information_schema directly because it hides objects that they aren't allowed to run or change.
+-- Lists the outbox's routines and triggers for `outbox doctor`. This is a function because
+-- information_schema hides the objects that an operator isn't allowed to run or change.
 CREATE FUNCTION outbox.list_routines()
 RETURNS JSON
 READS SQL DATA

@@ -1,9 +1,10 @@
--- Selects the first p_rows events at the front of the queue, excluding the events in p_in_flight.
--- This fast path skips the search for heads and runs, so it applies only if none of these events
--- has an ordering key. Sets p_candidates to the input for fit_claim(), or to NULL if the caller
--- must use choose_runs() instead.
+-- Selects up to p_rows due first attempts, oldest first, excluding the events in p_in_flight. This
+-- fast path skips the searches that preserve each key's order, so it applies only if none of the
+-- selected events has an ordering key. Sets p_candidates to the input for fit_claim(), or to NULL
+-- if the caller must use choose_runs() instead.
 --
--- The caller must hold the destination lock. For the optimizer hints, see lease_events.sql.
+-- The caller must hold the destination lock. For first attempts and the optimizer hints, see
+-- lease_events.sql.
 CREATE PROCEDURE outbox.choose_unkeyed(
   p_destination VARCHAR(255),
   p_from DATETIME(3),
@@ -14,7 +15,7 @@ CREATE PROCEDURE outbox.choose_unkeyed(
 READS SQL DATA
 BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  -- Leased events are still due, so the scan must be able to read past them.
+  -- Leased events still appear as due in the index, so the scan must be able to read past them.
   DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
   DECLARE v_starts_unkeyed BOOLEAN;
 
@@ -56,7 +57,7 @@ BEGIN
       ORDER BY front.next_at, front.seq
       LIMIT p_rows
     )
-    -- fit_claim() sorts by run number, so derive that number from next_at.
+    -- fit_claim() sorts candidates by their second element, so derive that element from next_at.
     SELECT IF(MAX(has_key), NULL, JSON_ARRAYAGG(JSON_ARRAY(seq, TIMESTAMPDIFF(MICROSECOND, v_now, next_at), bytes, 0, 1)))
     INTO p_candidates
     FROM available;

@@ -6,8 +6,8 @@
 -- by 1 / maxPerSecond seconds. A claim can take events until that time is more than
 -- c_rate_advance_ms in the future, so capacity isn't wasted between claims.
 --
--- p_used_ahead_us is how far rate_used_until is in the future, and p_from is the queue's floor. The
--- caller must hold the destination lock.
+-- p_used_ahead_us is how far rate_used_until is in the future, and p_from is the queue's floor (see
+-- renew_floor.sql). The caller must hold the destination lock.
 CREATE PROCEDURE outbox.claim_budget(
   p_destination VARCHAR(255),
   p_from DATETIME(3),

@@ -1,9 +1,9 @@
--- Returns the seq values of the first p_count queued events for a key, starting at p_from. The
--- result is a JSON array, or NULL if there are no events.
+-- Returns the seq values of up to p_count queued events for a key, in order, starting at p_from.
+-- The result is a JSON array, or NULL if there are no events.
 --
 -- A join or subquery would start at the key's first index record and read all of its dead records.
 -- In a function, the arguments are constants, so MySQL seeks directly to p_from. The call costs
--- more than a join, so it's used only for queues with a floor.
+-- more than a join, so it's used only for queues with a floor (see renew_floor.sql).
 CREATE FUNCTION outbox.events_of_key(p_destination VARCHAR(255), p_key VARCHAR(255), p_from BIGINT, p_count INT)
 RETURNS JSON
 READS SQL DATA

@@ -1,6 +1,7 @@
 -- Deletes the expired leases for p_destinations, a JSON array of names. Any event that's still in
--- an expired lease might have crashed its relay, so it becomes a suspect. The caller, claim(),
--- holds the destination locks.
+-- an expired lease might have crashed its relay, so it becomes a suspected poison event (a
+-- suspect), unless the database restarted after the lease was taken. The caller, claim(), holds the
+-- destination locks.
 --
 -- Rows are read first and then changed by primary key. Searching in the UPDATE or DELETE would lock
 -- gaps and other destinations' leases.

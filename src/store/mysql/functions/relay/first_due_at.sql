@@ -1,5 +1,5 @@
--- Returns the earliest next_at among the due events with the specified priority, ignoring suspects,
--- or NULL if there are none. If p_floor isn't NULL, the search starts there.
+-- Returns the earliest next_at among the due events with the specified priority, ignoring suspected
+-- poison events, or NULL if there are none. If p_floor isn't NULL, the search starts there.
 --
 -- For why this is a function, see has_due_events.sql. For the optimizer hints, see
 -- lease_events.sql.

@@ -1,9 +1,10 @@
 -- Trims a list of candidate events to fit in one claim. Sets p_taken to a JSON array of their seq
 -- values, or to NULL if no events remain.
 --
--- p_candidates is a JSON array of [seq, run, bytes, crashes, ready]. Runs with lower numbers are
--- taken first. To preserve order, each run stops before its first event that isn't ready, and only
--- events with a seq below p_horizon are taken.
+-- p_candidates is a JSON array of [seq, run, bytes, crashes, ready]. A run is a group of
+-- consecutive events with the same ordering key, and the run element is its number. Runs with lower
+-- numbers are taken first. To preserve order, each run stops before its first event that isn't
+-- ready, and only events with a seq below p_horizon (see reroute_horizon.sql) are taken.
 CREATE PROCEDURE outbox.fit_claim(
   p_candidates JSON,
   p_max_bytes INT,
@@ -53,7 +54,7 @@ BEGIN
     FROM totals
     WHERE run_is_unbroken
       AND seq < p_horizon
-      -- Always take the first event, regardless of its size.
+      -- Exempt the first event from the size limit.
       AND (total_rows = 1 OR total_bytes <= p_max_bytes)
       AND total_rows <= CASE
         WHEN (p_is_probe AND most_crashes > 0) OR most_crashes > 1 THEN 1

@@ -1,5 +1,6 @@
--- Returns whether a destination has a due suspect or, if p_suspects is false, any other due event.
--- p_floor is the queue's floor, or NULL if it doesn't have one.
+-- Returns whether a destination has a due suspect (see claim.sql) or, if p_suspects is false, a due
+-- event that isn't a suspect. p_floor is the queue's floor (see renew_floor.sql), or NULL if it
+-- doesn't have one.
 --
 -- As a correlated subquery, this search could use only the first two columns of the index, so it
 -- would read past every parked, failed and scheduled event. In a function, the arguments are

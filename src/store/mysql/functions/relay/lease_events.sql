@@ -4,8 +4,9 @@
 -- Terms:
 --   head        The oldest queued event for an ordering key. A key is always claimed from its head.
 --   run         A head and the consecutive events that follow it with the same key.
---   priority    1 if an operator retried the pending event, -1 if the event was rejected or failed
---               twice, and otherwise 0. Events with priority 0 count as first attempts.
+--   priority    1 if an operator retried the pending event, -1 if this specific event was rejected
+--               or at least two attempts failed, and otherwise 0. Events with priority 0 count as
+--               first attempts.
 --   front       The first attempts that have been due the longest.
 --   preferred   Events that go ahead of the front, such as retries and probes.
 --   parked      Hidden from scans for due events (next_at is NULL) until the preceding event with
@@ -22,10 +23,10 @@
 --   p_is_unfinished   Set to true if nothing was leased but the next claim will reach due events
 --                     that this claim didn't examine. Set only if p_limits requests it.
 --
--- If the front contains only blocked keys, this procedure parks their events and searches again,
--- for up to four rounds in total. The last round can also search the newest events so that other
--- keys don't have to wait until a long backlog is parked. After the parking budget is used up, each
--- destination gets two rounds and parks at most c_min_parked events.
+-- If the front contains only events whose head can't be claimed, this procedure parks them and
+-- searches again, for up to four rounds in total. The last round can also search the newest events
+-- so that other keys don't have to wait until a long backlog is parked. After the parking budget is
+-- used up, each destination gets two rounds and parks at most c_min_parked events.
 --
 -- Optimizer hints used in queue searches:
 --   FORCE INDEX   The queue's statistics are usually stale, so every read specifies its index.
@@ -156,9 +157,9 @@ taking: BEGIN
         LEAVE rounds;
       END IF;
 
-      -- Parking costs one write per event, so normally park only the blocked keys. If a second
-      -- round found nothing, or the next round might be the last, park the events behind every head
-      -- so that more heads reach the front.
+      -- Parking costs one write per event, so normally park only the blocked keys. If this round
+      -- took nothing, and either it wasn't the first or the next might be the last, park the events
+      -- behind every head so that more heads reach the front.
       SET v_to_park = LEAST(c_max_parked, GREATEST(c_min_parked, p_may_park));
       CALL park_events(
         p_destination, p_max_crashes, v_from, v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0),
@@ -193,8 +194,8 @@ taking: BEGIN
     SET p_rows_left = p_rows_left - JSON_LENGTH(v_taken);
     SET p_bytes_left = p_bytes_left - v_taken_bytes;
   ELSEIF JSON_CONTAINS(p_limits, '{"wantsUnfinished": true}') THEN
-    -- If parking stopped short of its limit, any remaining blocked events were written later, so
-    -- they don't make the search unfinished.
+    -- If the last attempt to park the events behind every head found fewer than its limit, any
+    -- remaining blocked events were written later, so they don't make the search unfinished.
     IF v_blocked_keys IS NOT NULL AND v_parked = v_to_park THEN
       SET p_is_unfinished = TRUE;
     ELSEIF NOT v_suspects AND JSON_LENGTH(v_preferred) = 0 THEN

@@ -1,8 +1,8 @@
 -- Locks the destinations in p_names, a JSON array of names. To prevent deadlocks, all routines lock
 -- destinations in name order.
 --
--- A function must call this procedure before reading anything. It has a single snapshot, which
--- starts at its first SELECT.
+-- A function that needs these locks must take them before reading anything. A function has a single
+-- snapshot, which starts at its first SELECT.
 CREATE PROCEDURE outbox.lock_destinations(p_names JSON)
 MODIFIES SQL DATA
 BEGIN

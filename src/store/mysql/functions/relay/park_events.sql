@@ -1,11 +1,12 @@
--- Parks up to p_count events that aren't heads, which hides them from later scans. If p_keys isn't
--- NULL, only events with a key in that JSON array are parked.
+-- Parks up to p_count events that are queued behind an earlier event with the same ordering key,
+-- which hides them from later scans. If p_keys isn't NULL, only events with a key in that JSON
+-- array are parked.
 --
 -- The search is limited to the front of the queue, starting at p_from. Otherwise, a blocked key
 -- with few events would cause a scan of the whole backlog.
 --
--- The caller must hold the destination lock. For the other parameters and the optimizer hints, see
--- lease_events.sql.
+-- The caller must hold the destination lock. For the front, the other parameters and the optimizer
+-- hints, see lease_events.sql.
 CREATE PROCEDURE outbox.park_events(
   p_destination VARCHAR(255),
   p_max_crashes INT,

@@ -183,8 +183,8 @@ BEGIN
     CALL wake(v_keys);
   END IF;
 
-  -- If the lease was lost, return its events, except for deliveries that an earlier attempt of this
-  -- call recorded.
+  -- If the lease was lost, return the reported events, except for deliveries that an earlier
+  -- attempt of this call recorded.
   IF v_lease_until IS NULL THEN
     SELECT JSON_MERGE_PRESERVE(
       p_results,

@@ -33,7 +33,8 @@ BEGIN
     WHERE (destination.name = c_unrouted OR destination.name MEMBER OF (v_destinations))
       AND CASE
         WHEN circuit_state(destination.failures, destination.paused_until) = 'open' THEN FALSE
-        -- Stop waiting so that the claim renews the floor and finds any events below it.
+        -- If the floor (see renew_floor.sql) has expired, stop waiting so that the claim renews it
+        -- and finds any events below it.
         WHEN destination.floors_set_at IS NOT NULL AND has_floor_expired(destination.floors_set_at) THEN TRUE
         WHEN has_due_events(destination.name, TRUE, NULL) THEN TRUE
         ELSE needs_claim(destination.name, destination.failures, destination.retries_paused_until, destination.floor_next_at)

@@ -3,8 +3,8 @@
 -- hold the destination locks.
 --
 -- An element can also specify "from", the lowest seq that the caller changed for that key. The
--- search starts there to skip the key's dead index records. This can't miss a parked head: if an
--- earlier event is still queued, it was already the head, so it isn't parked.
+-- search starts there to skip the key's dead index records. If an earlier event is still queued,
+-- the key's first event hasn't changed, so that event doesn't need to be unparked.
 CREATE PROCEDURE outbox.wake(p_keys JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -62,8 +62,8 @@ BEGIN
       AND queued.destination = head.destination
     SET queued.next_at = queued.due_at;
 
-    -- Lower the floor to include the unparked events. Otherwise, each run for a busy key would be
-    -- hidden until the floor is renewed.
+    -- Lower the floor (see renew_floor.sql) to include the unparked events. Otherwise, a busy key
+    -- would have to wait for the floor to be renewed each time it's unparked.
     UPDATE (
       SELECT head.destination, MIN(head.due_at) AS due_at
       FROM JSON_TABLE(v_parked_heads, '$[*]' COLUMNS (

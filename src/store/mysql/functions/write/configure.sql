@@ -7,7 +7,8 @@
 --
 -- An open SERIALIZABLE write transaction holds shared locks on the routes. Waiting for those locks
 -- would block relays and other SERIALIZABLE writers, so this procedure polls for 5 seconds instead.
--- After that, it waits for one more second and fails with error 1205, which the caller retries.
+-- If the locks are still held, it waits for up to one more second and then fails with error 1205,
+-- which the caller retries.
 CREATE PROCEDURE outbox.configure(p_destinations LONGTEXT, p_routes LONGTEXT)
 MODIFIES SQL DATA
 BEGIN
@@ -39,8 +40,8 @@ BEGIN
   REPEAT
     START TRANSACTION;
 
-    -- This UPDATE also locks every destination. Otherwise, a concurrent reroute() would miss the
-    -- new routes.
+    -- This UPDATE also locks every destination. Without these locks, a concurrent reroute() would
+    -- miss the new routes.
     UPDATE destinations FORCE INDEX (PRIMARY)
     SET configured = FALSE;
 

@@ -74,8 +74,9 @@ BEGIN
     -- Skip events that are already in the target queue.
     ON DUPLICATE KEY UPDATE seq = queue.seq;
 
-    -- Record a receipt so that this replay doesn't select the event again. The receipt also
-    -- supersedes an earlier discard as the event's latest outcome in this queue.
+    -- If a replay queued the event, record a receipt so that the replay doesn't select the event
+    -- again. The receipt also supersedes an earlier discard as the event's latest outcome in the
+    -- unrouted queue.
     INSERT INTO receipts (event_id, destination, at, outcome, attempts, replay_id, seq, event_type, ordering_key)
     SELECT DISTINCT
       queued.event_id,

@@ -1,10 +1,10 @@
--- Sets p_horizon to the lowest seq among the keyed events that reroute() still has to move to a
--- destination, or to the largest BIGINT if there are none. reroute() works in batches, so a claim
--- leases only events below this horizon. A later event could overtake one with the same key that
--- hasn't been moved yet.
+-- Sets p_horizon to the lowest seq among the keyed events that reroute() still has to move to
+-- p_destination, or to the largest BIGINT if there are none. A claim leases only events below this
+-- horizon. reroute() works in batches, so without this limit, a later event could overtake one with
+-- the same ordering key that hasn't been moved yet.
 --
--- If there are too many unrouted events to read in every claim, the horizon is 0. All destinations
--- wait until fewer remain.
+-- If the number of events waiting for reroute() reaches c_too_many_events, reading them in every
+-- claim would take too long. The horizon is then 0, so all destinations wait until fewer remain.
 --
 -- The caller must hold the destination lock, which prevents the routes from changing.
 CREATE PROCEDURE outbox.reroute_horizon(p_destination VARCHAR(255), OUT p_horizon BIGINT)
