@@ -1,5 +1,5 @@
--- Deletes the shards once no active leases remain. Without its shard, a late claim, renewal or
--- settlement has no effect.
+-- Deletes the rows in outbox_shard, which hold the old relays' leases, once no active leases
+-- remain. Without its shard row, a late claim, renewal or settlement has no effect.
 LOCK TABLE {{old}}.outbox_shard IN EXCLUSIVE MODE;
 
 DELETE FROM {{old}}.outbox_shard

@@ -1,4 +1,5 @@
--- Copies one batch of the inbox rows recorded before the tables were linked.
+-- Copies one batch of the inbox rows recorded before link-inbox.sql linked the old and new inbox
+-- tables.
 --
 -- The lock timeout is shorter than the default deadlock_timeout, so a deadlock aborts this batch
 -- instead of a consumer's transaction.

@@ -1,5 +1,5 @@
--- Finds format 1 outboxes and inboxes in the system catalog. It also checks their structure so that
--- unrelated tables with the same name are ignored.
+-- Finds the outboxes and inboxes that use the legacy schema (format 1) in the system catalog. The
+-- query also checks their structure so that unrelated tables with the same name are ignored.
 WITH relations AS (
   SELECT pg_class.oid, CAST(nspname AS text) AS schema_name, CAST(relname AS text) AS name, relkind, relowner
   FROM pg_class

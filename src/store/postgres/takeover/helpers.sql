@@ -1,9 +1,10 @@
 -- These procedures exist only while a step runs. sql-files.ts creates and drops them within the
 -- step's statement.
 
--- Locks tables exclusively. Writers queue up behind the lock request, so it times out after a total
--- of 900 ms, and the step is retried. This is shorter than the default deadlock_timeout, so a
--- deadlock aborts the step instead of a service's transaction.
+-- Locks tables exclusively. Writers queue up behind the lock request, so this procedure waits at
+-- most 900 ms in total for the exclusive locks, and the step is retried after a timeout. That limit
+-- is shorter than the default deadlock_timeout, so a deadlock aborts the step instead of a
+-- service's transaction.
 CREATE PROCEDURE {{new}}.takeover_lock(VARIADIC p_tables text[])
 LANGUAGE plpgsql AS $$
 DECLARE

@@ -1,5 +1,5 @@
--- The format 1 manual includes SQL that reads these two tables. Rename the tables and replace them
--- with views so that this SQL keeps working.
+-- The format 1 manual includes SQL that reads the outbox_receipt and outbox_audit tables. Rename
+-- the tables and replace them with views so that this SQL keeps working.
 CALL takeover_replace(
   '{{old}}.outbox_receipt',
   'ALTER TABLE {{old}}.outbox_receipt RENAME TO outbox_receipt_format1',

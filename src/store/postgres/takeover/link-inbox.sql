@@ -1,8 +1,9 @@
 -- Keeps outbox_inbox and inbox in sync so that an event recorded in one table causes a conflict in
 -- the other.
 --
--- Both old and new consumers insert into inbox first. If two consumers race for the same event, one
--- waits there, so they can't deadlock.
+-- New consumers insert into inbox directly, and a BEFORE trigger makes old consumers insert there
+-- first too. If two consumers race for the same event, one waits for the other's inbox row, so they
+-- can't deadlock.
 CALL takeover_lock('{{old}}.outbox_inbox', 'inbox');
 
 CREATE OR REPLACE FUNCTION {{old}}.outbox_inbox_mirror()
@@ -20,8 +21,9 @@ BEGIN
     WHEN 'INSERT outbox_inbox' THEN
       INSERT INTO inbox (event_id, handled_at) VALUES (NEW.event_id, NEW.handled_at) ON CONFLICT DO NOTHING;
       IF NOT FOUND THEN
-        -- Insert the row here so that the caller gets a real conflict. Skipping the row instead
-        -- would hide the duplicate from an INSERT without ON CONFLICT.
+        -- The event is already in inbox, so make sure that the old table has it too. The INSERT
+        -- that fired this trigger then gets a real conflict. Skipping its row instead would hide
+        -- the duplicate from an INSERT without ON CONFLICT.
         INSERT INTO {{old}}.outbox_inbox (event_id) VALUES (NEW.event_id) ON CONFLICT DO NOTHING;
       END IF;
     WHEN 'INSERT inbox' THEN

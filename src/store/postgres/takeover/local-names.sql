@@ -1,5 +1,6 @@
--- Adds the format 1 names to a local database. This supports test suites that start a new stack and
--- run SQL written for that release.
+-- Creates outbox and outbox_inbox in a local database. The first release used these table names in
+-- its schema, which is called format 1. This supports test suites that start a new stack and run
+-- SQL written for the first release.
 CREATE SCHEMA IF NOT EXISTS {{old}};
 GRANT USAGE ON SCHEMA {{old}} TO PUBLIC;
 

@@ -80,8 +80,9 @@ BEGIN
     WHEN 'INSERT outbox_receipt' THEN PERFORM {{old}}.outbox_takeover_copy_receipts(ARRAY[NEW.event_id]);
     WHEN 'INSERT events' THEN PERFORM {{old}}.outbox_takeover_copy_events(ARRAY[NEW]);
     WHEN 'DELETE events' THEN v_deleted := OLD.id;
-    -- If cleanup deletes a copied receipt, also delete its event from the old table. Otherwise, the
-    -- event would appear undelivered.
+    -- If cleanup deletes a copied receipt, also delete its event from the old table, where it would
+    -- otherwise appear undelivered. Keep the event if it is still in the old queue or the new
+    -- events table.
     WHEN 'DELETE receipts' THEN v_deleted := OLD.event_id;
   END CASE;
 

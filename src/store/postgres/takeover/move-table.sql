@@ -1,5 +1,5 @@
--- Replaces the events table with the old outbox table, and creates a view under the old name. This
--- changes only the system catalog and doesn't copy any rows.
+-- Replaces the events table with the old outbox table, and creates a view under the old name. The
+-- table is moved by changing the system catalog, so no rows are copied.
 DROP FUNCTION {{old}}.outbox_takeover_mirror CASCADE;
 DROP FUNCTION {{old}}.outbox_takeover_copy_events, {{old}}.outbox_takeover_copy_receipts;
 DROP TRIGGER outbox_enqueue ON {{old}}.outbox;
@@ -73,15 +73,15 @@ BEGIN
     'ALTER TABLE {{old}}.outbox SET SCHEMA {{new}}',
     'ALTER TABLE {{new}}.outbox RENAME TO events'
   );
-  -- This is safe because all of its rows were copied to the old table.
+  -- Dropping events_replaced is safe because all of its rows were copied to the old table.
   DROP TABLE events_replaced;
 
   FOREACH v_statement IN ARRAY v_constraints || v_indexes || v_triggers || v_defaults LOOP
     EXECUTE v_statement;
   END LOOP;
 
-  -- A view uses the privileges of its owner, who might not be the user that installed the new
-  -- schema.
+  -- The outbox_status view uses the privileges of its owner, who might not be the user that
+  -- installed the new schema.
   EXECUTE format(
     'GRANT SELECT ON queue, receipts, audit, destinations TO %s',
     (SELECT CAST(relowner AS regrole) FROM pg_class WHERE oid = to_regclass('{{old}}.outbox_status'))

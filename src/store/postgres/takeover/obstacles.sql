@@ -1,5 +1,5 @@
--- Lists everything that the takeover would break or lose, along with the fix. This query must also
--- work before the new schema exists.
+-- Lists the objects that would block the takeover, or that it would break or lose, along with the
+-- fix for each. This query must also work before the new schema exists.
 WITH tables AS (
   SELECT
     to_regclass('{{old}}.outbox') AS old_events,

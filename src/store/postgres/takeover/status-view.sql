@@ -1,5 +1,6 @@
--- Redefines the format 1 status view using the current tables. It has one row per event, which
--- describes the destination that's furthest behind.
+-- Redefines the format 1 status view using the current tables. The view has one row per event. If
+-- the event has multiple destinations, the row describes one where it failed, otherwise one where
+-- it's queued, and otherwise its latest delivery or discard.
 CREATE OR REPLACE VIEW {{old}}.outbox_status AS
 SELECT
   event.id,

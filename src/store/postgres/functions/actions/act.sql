@@ -30,8 +30,9 @@ BEGIN
     RETURN 0;
   END IF;
 
-  -- Also lock the unrouted queue to prevent a deadlock. reroute() changes the queue and floors for
-  -- the target without locking it, and the same claim might then wait for that lock.
+  -- For a reroute, also lock the unrouted queue to prevent a deadlock. A claim that holds this lock
+  -- can call reroute(), which changes the queue and key floors for the target without locking the
+  -- target. That claim might then wait for the lock on the target.
   IF p_action = 'reroute' THEN
     v_locked := v_locked || c_unrouted;
   END IF;
@@ -72,8 +73,8 @@ BEGIN
     p_actor,
     p_action,
     p_reason,
-    -- If the filter has a part, its IDs are only one batch of the original filter. Omit them
-    -- because event_ids already records them.
+    -- If the filter has a part field (see choose.sql), its IDs are only one batch of the events
+    -- that the operator selected. Omit the IDs because event_ids already records them.
     CASE
       WHEN CAST(p_filter AS json) -> 'part' IS NULL THEN CAST(p_filter AS json)
       ELSE CAST(CAST(p_filter AS jsonb) - 'ids' - 'part' AS json)

@@ -54,7 +54,8 @@ BEGIN
       AND until <= v_now
       AND events && p_ids;
 
-    -- Delete the key floors at the target because the events might arrive below them.
+    -- For a reroute, delete the key floors at the target. The events keep their seq, so they might
+    -- arrive below those floors.
     DELETE FROM key_floors
     WHERE p_action = 'reroute'
       AND destination = p_target

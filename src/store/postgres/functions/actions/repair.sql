@@ -1,5 +1,5 @@
 -- Queues lost events, which aren't in any queue and have no receipt because they were written while
--- the trigger was disabled. If p_request is null, it only counts them.
+-- the enqueue trigger was disabled. If p_request is null, this function only counts the events.
 --
 -- Each call examines the next p_scan events after the ID p_after. For the first page, specify null.
 --

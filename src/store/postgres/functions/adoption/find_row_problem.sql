@@ -1,9 +1,9 @@
 -- Returns the reason that the events table would reject a row from an adopted table, or null if the
 -- row is valid. The reason starts with a column name and never quotes a value.
 --
--- Catching the error from the INSERT instead would assign a subtransaction ID to each row, and more
--- than 64 of those in one transaction slow down the whole server. The exception block here doesn't
--- write anything, so it doesn't get an ID.
+-- Catching the error from the INSERT in send_row() instead would assign a subtransaction ID to each
+-- row, and more than 64 of those in one transaction slow down the whole server. The exception block
+-- here doesn't write anything, so it doesn't get an ID.
 CREATE OR REPLACE FUNCTION find_row_problem(p_row refused_rows)
 RETURNS text
 LANGUAGE plpgsql

@@ -58,9 +58,9 @@ BEGIN
     END LOOP;
   END IF;
 
-  -- Restore lastval(), which drivers use to read the ID of the new row and which the outbox
-  -- sequences changed. It returns the latest value in this session for the sequence most recently
-  -- passed to nextval(), so both calls are required.
+  -- Restore lastval() because drivers use it to read the ID of the new row, and the outbox
+  -- sequences changed it. lastval() returns the latest value in this session for the sequence most
+  -- recently passed to nextval(), so both nextval() and setval() are required.
   IF v_mapped.last_value IS NOT NULL THEN
     v_ignored := nextval('kept_lastval');
     v_ignored := setval('kept_lastval', v_mapped.last_value);

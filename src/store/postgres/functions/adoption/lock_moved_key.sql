@@ -1,8 +1,8 @@
 -- Locks the ordering key for a row that `outbox adopt` is sending. If a service holds the key and
 -- p_may_wait is false, this function fails with SQLSTATE 55P03.
 --
--- A batch that already holds a key must not wait for another. That could cause a deadlock, and
--- PostgreSQL might abort the service's transaction to resolve it.
+-- A backfill batch that already holds a key must not wait for another. That could cause a deadlock,
+-- and PostgreSQL might abort the service's transaction to resolve it.
 CREATE OR REPLACE FUNCTION lock_moved_key(p_key text, p_may_wait boolean)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -16,8 +16,8 @@ BEGIN
     RETURN false;
   END IF;
 
-  -- A query cannot be canceled between two calls in one expression, so the session never keeps the
-  -- lock.
+  -- Check whether the lock is free by taking and releasing it. A query cannot be canceled between
+  -- two calls in one expression, so the session never keeps the lock.
   IF NOT p_may_wait AND NOT (pg_try_advisory_lock(c_lock) AND pg_advisory_unlock(c_lock)) THEN
     RAISE lock_not_available USING MESSAGE = 'an open transaction holds the ordering key of a row';
   END IF;

@@ -1,11 +1,12 @@
--- Corrects a refused row and writes it as an event. If that succeeds, deletes the row and records
--- the action in the audit log. If p_request is null, it only validates the corrected row.
+-- Corrects a refused row and writes it as an event. If the event is written or is a duplicate, this
+-- function deletes the row and records the action in the audit log. If p_request is null, the
+-- corrected row is only validated.
 --
 -- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}.
 --
 -- Returns one of these values:
 --   sent         The event was written, or the row passed validation.
---   duplicate    An identical event already exists.
+--   duplicate    An event with the same ID or idempotency key already has the same content.
 --   gone         The row doesn't exist.
 --   Other text   The reason that the row is still invalid. The row isn't changed.
 --

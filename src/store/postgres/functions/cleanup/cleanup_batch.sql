@@ -87,8 +87,9 @@ BEGIN
     WHERE event_id = ANY (v_ids)
     RETURNING event_id, destination, ordering_key, seq
   ),
-  -- Key floors contain ordering keys, which must not outlive the retention period. Claims never
-  -- remove the floors if the destination is paused or an old snapshot is always held.
+  -- Also delete the key floors up to the deleted receipts because they contain ordering keys, which
+  -- must not outlive the retention period. Claims never remove the floors if the destination is
+  -- paused or an old snapshot is always held.
   deleted_floors AS (
     DELETE FROM key_floors
     WHERE ctid = ANY (ARRAY(
@@ -113,8 +114,9 @@ BEGIN
   INTO deleted
   FROM deleted_receipts;
 
-  -- Resume at the same timestamp because more receipts might share it. If every event in the batch
-  -- was skipped, move past it and leave those events to the next cleanup run.
+  -- Resume at the last timestamp in the batch because more receipts might share it. If every event
+  -- in the batch was skipped, move past that timestamp and leave those events to the next cleanup
+  -- run.
   next_at := CASE WHEN deleted > 0 THEN v_last ELSE COALESCE(v_last + c_instant, v_until) END;
 END $$;
 

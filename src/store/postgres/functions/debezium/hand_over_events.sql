@@ -1,6 +1,6 @@
--- Hands new events over to Debezium within the writer's transaction. Each event leaves its queue
--- and gets a receipt, as if a relay had delivered it. Skipping an event is always safe because it
--- remains queued for the relay.
+-- Hands new events over to Debezium within the writer's transaction. An event that's handed over
+-- leaves its queue and gets a receipt, as if a relay had delivered it. Skipping an event is always
+-- safe because it remains queued for the relay.
 --
 -- The hand_over trigger, which calls this function, exists only while there is a Debezium
 -- destination. Triggers fire in name order, so enqueue() already locked the ordering keys and
@@ -23,8 +23,9 @@ AS $$
 DECLARE
   c_generation CONSTANT text := TG_ARGV[0];
   c_unrouted   CONSTANT text := '';
-  -- Leave the rest of a long import to the relay. Each event has to skip the queue rows that this
-  -- transaction deleted for the same key, so the work keeps growing.
+  -- Leave the rest of a long import to the relay. For each event, the search for an earlier event
+  -- has to skip the queue rows that this transaction deleted for the same key, so the work keeps
+  -- growing.
   c_give_up_at CONSTANT timestamptz := now() + interval '10 seconds';
   v_settings   record;
   v_event      record;
@@ -46,16 +47,17 @@ BEGIN
     JOIN destinations USING (name)
     WHERE settings.generation = c_generation
       AND destination_mode(destinations, clock_timestamp()) = 'up'
-      -- Check configured and target because deploying an earlier release updates them without
-      -- updating this trigger.
+      -- Check the configured and target columns because deploying an earlier release updates them
+      -- without updating this trigger.
       AND destinations.configured
       AND destinations.target = 'debezium:' || settings.topic
   LOOP
     FOR v_event IN SELECT * FROM new_events LOOP
       EXIT WHEN clock_timestamp() > c_give_up_at;
 
-      -- Check for an earlier event with the same key. Reading both queues in one statement ensures
-      -- that an event is not missed while reroute() moves it.
+      -- Check for an earlier event with the same key. Reading the destination queue and the
+      -- unrouted queue in one statement ensures that an event is not missed while reroute() moves
+      -- it.
       SELECT queued.ctid
       INTO v_row
       FROM queue AS queued

@@ -2,9 +2,10 @@
 -- heartbeat call this function.
 --
 -- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType",
--- "traceparent"}. A call can't mix shaped and unshaped records. A shaped record has these fields
--- instead of "value":
---   shape     The record's shape, which is appended to its route.
+-- "traceparent"}. Destinations with custom record options, such as mapped headers, use shaped
+-- records (see src/destinations/debezium/shape.ts). A call can't mix shaped and unshaped records. A
+-- shaped record has these fields instead of "value":
+--   shape     A code that tells the connector which headers the record has.
 --   base64    The encoded value. Omitted for a tombstone.
 --   headers   The values of the mapped headers, under the keys "1" to "8".
 --

@@ -2,8 +2,8 @@
 -- rules as reduceHeaders() in src/destinations/shared.
 --
 -- Returns null if only the relay can encode the headers. This applies to escape sequences,
--- characters outside printable ASCII, names that start with a digit and headers that would be
--- dropped.
+-- characters outside printable ASCII, values that aren't strings, names that start with a digit and
+-- headers that would be dropped.
 CREATE OR REPLACE FUNCTION header_attributes(p_headers text)
 RETURNS text
 LANGUAGE plpgsql

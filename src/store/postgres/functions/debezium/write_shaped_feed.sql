@@ -12,7 +12,8 @@ DECLARE
   v_headers json := p_record -> 'headers';
   v_row     tid;
 BEGIN
-  -- Validate the shape because an invalid topic name in the route would stop the connector.
+  -- Validate the shape because it becomes part of the route column, which the connector uses as a
+  -- topic name. An invalid topic name would stop the connector.
   IF (v_shape ~ '^[0-9a-f]{8}-[01]{12}$') IS NOT TRUE THEN
     RAISE invalid_parameter_value USING MESSAGE = 'a record for Debezium has an invalid shape';
   END IF;

@@ -6,9 +6,10 @@
 -- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
 -- lost response. The entry never contains the selector's value.
 --
--- The "events" step erases the matching events. The "errors", "audit" and "others" steps remove the
--- value from all other data, and the "swept" flag tracks this sweep. The erasure is done when a
--- complete search after the sweep finds no events.
+-- The "events" step erases the matching events. The "errors", "audit" and "others" steps form a
+-- sweep, which removes the selector's value from errors, the audit log and other data that doesn't
+-- belong to those events. The "swept" flag is set when a sweep starts and cleared when a step finds
+-- events to erase. The erasure is done when a complete search after the sweep finds no events.
 --
 -- If a value with leading or trailing whitespace didn't match anything, the "trimmed" step searches
 -- again without the whitespace and raises an error if that matches.
@@ -85,8 +86,8 @@ BEGIN
     RAISE invalid_parameter_value USING MESSAGE = 'this request belongs to another action or selector, so use a new UUID';
   END IF;
 
-  -- A finished erasure has no cursor, so repeating its request starts over. The fingerprint is
-  -- gone, so a changed selector cannot be detected.
+  -- A finished erasure has no cursor, so repeating its request starts over. The fingerprint of the
+  -- selector was part of the cursor, so a changed selector cannot be detected.
   v_step := COALESCE(v_state #>> '{next,step}', 'events');
   v_after := v_state #>> '{next,after}';
   v_is_swept := COALESCE(CAST(v_state #>> '{next,swept}' AS boolean), false);

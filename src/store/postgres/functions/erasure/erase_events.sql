@@ -61,8 +61,9 @@ BEGIN
   SET events = ARRAY(SELECT event_id FROM unnest(events) AS event_id WHERE event_id <> ALL (v_ids))
   WHERE events && v_ids;
 
-  -- Delete the key floors because they contain the key. This only slows down the next search for
-  -- its head.
+  -- Delete the floors for the ordering keys of the erased events. Each floor stores its ordering
+  -- key, which might be personal data. Without a floor, searches for the oldest queued event with
+  -- that key are only slower.
   DELETE FROM key_floors
   WHERE destination = ANY (ARRAY(SELECT name FROM destinations))
     AND ordering_key = ANY (v_keys);

@@ -3,7 +3,7 @@
 CREATE OR REPLACE FUNCTION erase_rows(p_selector jsonb, p_after text, OUT erased integer, OUT next_after text)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- Force index scans because the statistics usually show both tables as empty.
+-- Force index scans because the statistics usually show held_rows and refused_rows as empty.
 SET enable_seqscan = off
 AS $$
 DECLARE
@@ -24,8 +24,8 @@ BEGIN
     WHERE id = ANY (v_found.refused)
     RETURNING event_id
   )
-  -- Collect the event IDs to remove from the audit log, unless an event has the same ID. An ID
-  -- conflict is one reason for a row to be in refused_rows.
+  -- Collect the event IDs of the deleted rows so that they can be removed from the audit log. Skip
+  -- an ID if it belongs to an existing event, which might be why the row was refused.
   SELECT erased + count(*), array_agg(event_id) FILTER (WHERE NOT EXISTS (SELECT FROM events WHERE id = event_id OFFSET 0))
   INTO erased, v_ids
   FROM deleted;

@@ -1,8 +1,9 @@
 -- Finds the next batch of events that match a selector from read_selector(). Specify null for
 -- p_after in the first call, and pass each next_after to the following call until it's null.
 --
--- The search returns the newest events first because a key's blocker must be erased last (see
--- spare_blockers.sql). Starting with the oldest would require another search.
+-- The search starts with the newest events, or the highest IDs for a text search, because a key's
+-- blocker must be erased last (see spare_blockers.sql). Starting with the oldest would require
+-- another search.
 CREATE OR REPLACE FUNCTION find_erasable(p_selector jsonb, p_after text, OUT ids uuid[], OUT next_after text)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
@@ -16,7 +17,8 @@ DECLARE
   -- with large payloads.
   c_until        CONSTANT timestamptz := clock_timestamp() + interval '1 second';
   v_text         text := p_selector ->> 'containing';
-  -- Search for each spelling separately so that each search can follow the index order.
+  -- Search for each spelling (see spellings.sql) separately so that each search can follow the
+  -- index order.
   v_spellings    text[] := spellings(COALESCE(p_selector ->> 'aggregateId', p_selector ->> 'orderingKey'));
   v_spelling     integer := COALESCE(CAST(p_after AS json) ->> 'spelling', '1');
   v_aggregate    text := CASE WHEN p_selector ->> 'by' = 'aggregateId' THEN v_spellings[v_spelling] END;

@@ -19,7 +19,7 @@ CREATE OR REPLACE FUNCTION find_erasable_rows(
 )
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
--- Force index scans because the statistics usually show both tables as empty.
+-- Force index scans because the statistics usually show held_rows and refused_rows as empty.
 SET enable_seqscan = off
 SET enable_bitmapscan = off
 AS $$

@@ -1,7 +1,7 @@
--- Finds the blockers in the p_ids batch that have no matching event from another batch queued
--- behind them. Erasing a blocker unblocks its ordering key, so it must be erased after the key's
--- other matches, or a relay would send them. For the definition of a blocker, see
--- spare_blockers.sql. Events are matched the same way as in find_erasable.sql.
+-- Finds the blockers in the p_ids batch that have no match from another batch queued behind them. A
+-- match is an event that p_selector selects, as in find_erasable.sql. Erasing a blocker unblocks
+-- its ordering key, so the blocker must be erased after the key's other matches, or a relay would
+-- send them. For the definition of a blocker, see spare_blockers.sql.
 --
 -- The blockers result has one string per blocker found, made up of its seq, its destination and the
 -- result of recent_reroutes().
@@ -88,8 +88,8 @@ BEGIN
         LIMIT c_page_events
       ) AS page;
 
-      -- The blocker qualifies if no events remain behind it. An erasure by ID has only one batch,
-      -- so its blockers always qualify.
+      -- Add the blocker to the result if the search reached the last event with its key. An erasure
+      -- by ID has only one batch, so its blockers are always added.
       IF v_page_end IS NULL OR v_by = 'ids' THEN
         blockers := blockers || concat_ws(' ', v_blocker.name, v_reroutes);
         EXIT;
@@ -115,8 +115,9 @@ BEGIN
       ORDER BY follower.nth
       LIMIT 1;
 
-      -- If the next event is a match, move on to the next blocker. The time limit is checked only
-      -- after the cursor advances, so the search finishes even if every call is slow.
+      -- If a match directly follows the cursor, omit this blocker from the result and move on. The
+      -- time limit is checked only after the cursor advances, so the search finishes even if every
+      -- call is slow.
       EXIT WHEN v_match = v_position + 1;
       v_position := COALESCE(v_match - 1, v_page_end);
       p_positions := COALESCE(p_positions, '{}') || jsonb_build_object(v_blocker.name, v_position, 'reroutes', v_reroutes);

@@ -1,5 +1,5 @@
 -- Returns whether p_text contains p_wanted, ignoring case and JSON escaping. This includes JSON
--- that's nested in a JSON string.
+-- that's nested in a JSON string. p_wanted must not contain control characters.
 --
 -- The text isn't parsed because jsonb rejects some valid payloads. Instead, this function decodes
 -- only the Unicode escapes for characters in p_wanted and drops all other backslashes. It runs for

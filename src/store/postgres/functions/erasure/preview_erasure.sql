@@ -23,7 +23,8 @@ DECLARE
   v_held     bigint[] := '{}';
   v_adopted  integer;
 BEGIN
-  -- Search the rows from adopted tables after the last event. Only their cursor has a table field.
+  -- Search the events first, and then the rows from adopted tables. Only a cursor from
+  -- find_erasable_rows() has a table field.
   IF CAST(p_after AS json) ->> 'table' IS NULL THEN
     SELECT batch.ids, batch.next_after
     INTO v_ids, v_after

@@ -1,5 +1,7 @@
 -- Redacts each destination's last error or pause reason if it contains the selector's value, and
--- deletes any key floors that contain it. p_selector comes from read_selector().
+-- deletes any key floors that contain it. A value shorter than c_min_value_chars is redacted only
+-- from the reason for an operator's pause, but its key floors are still deleted. p_selector comes
+-- from read_selector().
 CREATE OR REPLACE FUNCTION redact_destinations(p_selector jsonb)
 RETURNS void
 LANGUAGE plpgsql
@@ -9,7 +11,8 @@ DECLARE
   -- A shorter value could match a status code or port in an error.
   c_min_value_chars CONSTANT integer := 6;
   -- Matches the reasons that a deployment uses to recognize its own pauses. A short value such as 1
-  -- could accidentally match an ARN in them, so it must not cause them to be redacted.
+  -- could accidentally match an ARN in such a reason, so short values never cause these reasons to
+  -- be redacted.
   c_deployment      CONSTANT text :=
     '^(The destination has been renamed, and its|The bus or topic is new to this outbox)';
   v_destination     destinations%ROWTYPE;

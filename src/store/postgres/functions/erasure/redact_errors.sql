@@ -1,6 +1,7 @@
 -- Searches one page of the queue and the receipts for the selector's value, and redacts the errors
 -- that contain it. A request's error is stored for every event in that request, so any event's
--- error might quote the value.
+-- error might quote the value. Errors aren't redacted if the value is shorter than
+-- c_min_value_chars. For an erasure by ID, this function does nothing.
 --
 -- The orphans result lists manually deleted events if their remaining rows contain the value in the
 -- ordering key.
@@ -32,8 +33,8 @@ BEGIN
   );
   v_to := COALESCE(next_after, 'ffffffff-ffff-ffff-ffff-ffffffffffff');
 
-  -- Read both tables in one snapshot so that an event that is being delivered appears in one of
-  -- them.
+  -- Read the queue and the receipts in one snapshot so that an event that is being delivered
+  -- appears in one of them.
   SELECT
     array_agg(DISTINCT event_id) FILTER (
       WHERE CASE WHEN ordering_key ~* v_pattern THEN NOT EXISTS (SELECT FROM events WHERE id = page.event_id OFFSET 0) END

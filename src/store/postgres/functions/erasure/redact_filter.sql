@@ -27,7 +27,8 @@ BEGIN
   END IF;
 
   -- The cursor of an abandoned erasure might contain erased IDs. Removing the cursor would restart
-  -- an erasure that is still running, so remove it only if none of its batch is queued.
+  -- an erasure that is still running, so remove the cursor only if none of the events in its batch
+  -- are queued.
   IF v_filter #> '{next,batch}' IS NOT NULL THEN
     PERFORM
     FROM queue

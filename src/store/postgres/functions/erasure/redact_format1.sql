@@ -1,6 +1,7 @@
--- Erases data from any tables that remain after a format 1 takeover. It removes the events in p_ids
--- and, unless p_selector is null, the value of that selector from read_selector(). Deleting whole
--- rows is safe because nothing reads these tables, and the audit log has a copy of each old entry.
+-- Erases data from the old receipt, audit and circuit tables, if they remain after a takeover of
+-- the legacy schema (format 1). This function removes the events in p_ids and, unless p_selector is
+-- null, the value of that selector from read_selector(). Deleting whole rows is safe because
+-- nothing reads these tables, and the audit log has a copy of each old entry.
 CREATE OR REPLACE FUNCTION redact_format1(p_selector jsonb, p_ids uuid[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,12 +1,12 @@
--- Prevents an erasure from causing the delivery of events that it's supposed to erase. A blocker is
--- a queued event with an ordering key that failed, was rejected or is a suspected poison event.
--- Erasing it lets relays send the events behind it, so it must remain while any of those events
--- still has to be erased.
+-- Prevents an erasure from causing the delivery of events that it's supposed to erase. A queued
+-- event is a blocker if it has an ordering key and it failed, was rejected or is a suspected poison
+-- event. Erasing a blocker lets relays send the events behind it, so the blocker must remain while
+-- any of those events still has to be erased.
 --
 -- p_free lists the events in the p_ids batch that could be erased now. This function returns that
 -- list without the blockers that must remain. A blocker must remain in any of these cases:
---   1. A later event with the same key is in this batch but can't be erased yet, for example
---      because it's leased at another destination.
+--   1. A later event with the same key and destination is in this batch but can't be erased yet,
+--      for example because it's leased at another destination.
 --   2. find_last_blockers() didn't include it in p_last_blockers.
 --   3. An operator rerouted events after find_last_blockers() ran.
 --

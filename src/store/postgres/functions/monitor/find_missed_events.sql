@@ -37,7 +37,8 @@ DECLARE
   v_groups      json;
   v_group_count bigint;
 BEGIN
-  -- End the page on a whole millisecond because a position can't distinguish the receipts in one.
+  -- End the page on a whole millisecond because the cursor cannot distinguish receipts within the
+  -- same millisecond.
   v_until := COALESCE(
     (
       SELECT date_trunc('milliseconds', at) + c_millisecond
@@ -72,7 +73,8 @@ BEGIN
       OFFSET 0
     )
   ),
-  -- An event is checked once, at its last receipt. Replays neither delay nor repeat the check.
+  -- Check each event only at its last receipt. Ignore the receipts and queue rows of replays so
+  -- that a replay neither delays nor repeats the check.
   missed AS MATERIALIZED (
     SELECT
       unrecorded.event_id,
@@ -138,7 +140,7 @@ BEGIN
     'isPartial', v_until < to_timestamp(p_until_ms / 1000.0) OR v_group_count > c_max_groups,
     'isNameUnknown',
       v_events > 0 AND NOT EXISTS (SELECT FROM inbox_events WHERE consumer = p_consumer),
-    -- Stay at the first missed event so that it's reported until it's repaired.
+    -- Stay at the first missed event so that it's reported until the inbox records it.
     'nextMs', round(extract(epoch FROM COALESCE(v_first, v_until)) * 1000),
     'isReadOnly', current_setting('transaction_read_only') = 'on'
   );

@@ -1,6 +1,6 @@
 -- Returns whether reroute() should move an unrouted event at p_now. Queued events with an ordering
--- key are never scheduled, so they're moved even if the clock moved backward after they became due.
--- Otherwise, later events with the same key would overtake them.
+-- key are never scheduled, so they're moved even if the clock moved backward by up to a minute
+-- after they became due. Otherwise, later events with the same key would overtake them.
 --
 -- The one-minute limit prevents the scan from reading all scheduled events. This function omits the
 -- SET clause so that the planner can inline it.

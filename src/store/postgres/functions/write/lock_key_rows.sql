@@ -30,8 +30,8 @@ DECLARE
   v_epoch          bigint;
   v_rows           tid[];
 BEGIN
-  -- Try to advance the epoch only on the first call. On later calls, the exclusive lock would
-  -- succeed even though this transaction holds the shared lock.
+  -- Try to advance the epoch only on the first call in a transaction. A later call could acquire
+  -- the exclusive lock even though this transaction already holds rows and the shared lock.
   IF v_remembered IS NULL THEN
     BEGIN
       IF pg_try_advisory_xact_lock(c_epoch_lock) THEN
@@ -68,9 +68,9 @@ BEGIN
     RETURNING
       ctid,
       substr(ordering_key, strpos(ordering_key, ':') + 1) AS ordering_key,
-      -- A transaction that locked the key before any bulk writer started holds only the advisory
-      -- lock. Wait for it before locking the next key so that writers that lock keys in the same
-      -- order cannot deadlock.
+      -- A transaction that locked the key before any bulk writer started (see
+      -- lock_ordering_keys.sql) holds only the advisory lock. Wait for that transaction before
+      -- locking the next key so that writers that lock keys in the same order cannot deadlock.
       wait_for_advisory_lock(hashtextextended(substr(ordering_key, strpos(ordering_key, ':') + 1), p_outbox))
   )
   SELECT array_agg(locked.ctid), array_agg(locked.ordering_key) || v_remembered

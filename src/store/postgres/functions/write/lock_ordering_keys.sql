@@ -3,8 +3,8 @@
 --
 -- A transaction's first few keys use advisory locks, which are cheap and don't leave dead rows. The
 -- server's lock table is small, so a transaction with more keys, called a bulk writer, locks the
--- rest using lock_key_rows(). While a bulk writer is active, all other writers take both kinds of
--- lock.
+-- rest using lock_key_rows(). While a bulk writer is active, any key that gets an advisory lock is
+-- also locked using lock_key_rows().
 --
 -- The caller must provide the search path. A SET clause would add overhead to every write.
 CREATE OR REPLACE FUNCTION lock_ordering_keys(p_outbox bigint, p_keys text[])
@@ -30,8 +30,8 @@ BEGIN
     v_new_keys := ARRAY(
       SELECT DISTINCT wanted.ordering_key COLLATE "C"
       FROM unnest(p_keys) AS wanted (ordering_key)
-      -- Skip keys that this transaction already holds. A bulk writer might hold the row for one
-      -- while waiting for this transaction, so locking it again could deadlock.
+      -- Skip keys that this transaction already holds. A bulk writer might hold the key_locks row
+      -- for such a key while waiting for this transaction, so locking the key again could deadlock.
       WHERE wanted.ordering_key <> ALL (v_held_keys)
       -- Lock keys in a consistent order so that two statements cannot deadlock.
       ORDER BY 1
@@ -54,15 +54,15 @@ BEGIN
         PERFORM pg_advisory_xact_lock(v_lock);
       END IF;
 
-      -- Check for an active bulk writer, which might hold the row for this key. One that starts
-      -- later waits for the advisory lock instead. A query cannot be canceled between two calls in
-      -- one expression, so the session never keeps the bulk lock.
+      -- Check for an active bulk writer, which might hold the key_locks row for this key. A bulk
+      -- writer that starts later waits for the advisory lock instead. A query cannot be canceled
+      -- between two calls in one expression, so the session never keeps the bulk lock.
       IF NOT (pg_try_advisory_lock(c_bulk_lock) AND pg_advisory_unlock(c_bulk_lock)) THEN
         RAISE SQLSTATE 'OBUND';
       END IF;
     EXCEPTION WHEN SQLSTATE 'OBUND' THEN
-      -- The exception released the advisory lock. To prevent deadlocks, all writers lock the row
-      -- before taking the advisory lock.
+      -- The exception released the advisory lock. To prevent deadlocks, a writer that needs both
+      -- locks must lock the key_locks row first.
       PERFORM lock_key_rows(p_outbox, ARRAY[v_key]);
       PERFORM pg_advisory_xact_lock(v_lock);
     END;

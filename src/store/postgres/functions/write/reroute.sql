@@ -49,8 +49,9 @@ BEGIN
     WHERE r.target <> ''
     ON CONFLICT DO NOTHING
   ),
-  -- Record a receipt so that this replay does not select the event again. The receipt also
-  -- supersedes an earlier discard as the latest outcome in this queue.
+  -- If a replay queued the event, record a receipt so that the same replay does not select the
+  -- event again. The receipt also supersedes an earlier discard as the latest outcome in the
+  -- unrouted queue.
   recorded AS (
     INSERT INTO receipts (event_id, destination, at, outcome, attempts, replay_id, seq, event_type, ordering_key)
     SELECT DISTINCT r.event_id, r.destination, v_now, 'rerouted', 0, r.replay_id, r.seq, r.event_type, r.ordering_key

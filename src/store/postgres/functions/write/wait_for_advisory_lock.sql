@@ -8,8 +8,8 @@ RETURNS void
 LANGUAGE plpgsql
 AS $$
 BEGIN
-  -- A query cannot be canceled between two calls in one expression, so the session never keeps the
-  -- lock.
+  -- Check whether the lock is free by taking and releasing it. A query cannot be canceled between
+  -- two calls in one expression, so the session never keeps the lock.
   IF pg_try_advisory_lock(p_lock) AND pg_advisory_unlock(p_lock) THEN
     RETURN;
   END IF;
