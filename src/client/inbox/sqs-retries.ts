@@ -1,5 +1,5 @@
 // Changes when failed messages return to their queue. It never sends or deletes a message, so it can't lose one.
-import { warnOnce } from '../writer/ignored-options.js'
+import { emitWarning } from '../../core/model/node-process.js'
 import { toFields } from './message-content.js'
 import { isNonRetryable } from './non-retryable-error.js'
 import { isSqsClient, lookUpQueue, type Queue, type SqsClient } from './sqs-client.js'
@@ -26,13 +26,16 @@ interface VisibilityChange {
   readonly seconds: number
 }
 
+let hasWarnedAboutClient = false
+
 /** Ignores an unusable value instead of throwing because a shared configuration object might have an `sqs` key. */
 export function createSqsRetries(sqs: unknown): SqsRetries | undefined {
   if (isSqsClient(sqs)) {
     return new SqsRetries(sqs)
   }
-  if (sqs !== undefined) {
-    warnOnce('sqsHandler ignores the "sqs" option: it must be an instance of SQS, not SQSClient')
+  if (sqs !== undefined && !hasWarnedAboutClient) {
+    hasWarnedAboutClient = true
+    emitWarning('sqsHandler ignores the "sqs" option: it must be an instance of SQS, not SQSClient', 'OutboxWarning')
   }
   return undefined
 }

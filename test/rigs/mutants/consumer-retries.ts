@@ -29,7 +29,7 @@ export const mutantsOfConsumerRetries: readonly Mutant[] = [
     file: DELAYS,
     find: 'attempt * RETRIES_PER_QUICK_RETRY < maxAttempts',
     replace: 'true',
-    killers: [PROPERTY],
+    killers: [PROPERTY, unitTest('chooses the delay for')],
   },
   {
     name: 'retry-a-timeout-quickly',
