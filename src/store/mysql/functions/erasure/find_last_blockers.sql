@@ -132,7 +132,8 @@ BEGIN
         LIMIT 1
       ) first_match;
 
-      -- If a match directly follows the cursor, omit this blocker from p_found. The time limit is
+      -- Any match omits this blocker from p_found. If the match is further ahead, first move the
+      -- cursor to just before it so that later calls find it immediately. The time limit is
       -- checked only after the cursor advances, so the search finishes even if every call is slow.
       IF v_match = v_position + 1 THEN
         ITERATE each_blocker;

@@ -90,8 +90,8 @@ BEGIN
   END IF;
 
   IF JSON_LENGTH(v_settled) > v_delivered_count THEN
-    -- Collect the rejected events. Their priority drops to -1, unless this was the first attempt
-    -- and another event might have caused the request to fail.
+    -- Collect the events with errors. An event gets priority -1 if it was tried before or if its
+    -- outcome has the rejected flag (see settle.sql). Otherwise, it gets priority 0.
     SELECT
       JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome, IF(reported.rejected OR queued.tries > 0, -1, 0))),
       COUNT(IF(reported.is_retried AND queued.priority >= 0, 1, NULL)),

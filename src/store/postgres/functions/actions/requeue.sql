@@ -42,7 +42,8 @@ AS $$
       -- at every destination.
       OFFSET 0
     ) AS event
-    -- For an explanation of the one-second tolerance, see enqueue.sql.
+    -- Like the enqueue trigger, don't treat a keyed event as scheduled if it's due within a second.
+    -- Rounding or clock skew could otherwise cause the event to lose its ordering key.
     CROSS JOIN LATERAL (
       SELECT CASE
         WHEN event.available_at > event.now + interval '1 second' THEN event.available_at
