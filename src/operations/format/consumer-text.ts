@@ -5,7 +5,7 @@ import { atLeast, type CountFormat, type Explanation, pluralize, quoteUnlessPlai
 type ConsumerDiagnostic = Extract<Diagnostic, { readonly consumer: string }>
 
 export const MISSED_REPLAY_RISK =
-  'every subscriber receives all events from this period again, after any newer events with the same key. Subscribers that have no inbox record of an event apply it. To avoid this, see "Replay to one consumer" in the manual'
+  'without --to, every subscriber of the destination receives all events from this period again and applies those that its inbox has not recorded. The events arrive after any newer events with the same key. See "Replay to one consumer" in docs/guide/repair-a-consumer.md'
 
 const uncheckedAdvice: Readonly<Record<UncheckedReason['fault'], string>> = {
   'not-recorded': 'deploy again, or run outbox migrate --config <file>',
@@ -35,13 +35,20 @@ export function describeConsumer(
     }
   }
 
-  const replay =
-    diagnostic.actions.length > 1 ? 'replay only at the destination that the consumer reads from' : 'replay the events'
+  const hasFanOut = diagnostic.actions.length > 1
+  const replay = hasFanOut
+    ? 'run only one of these replays, preferably for the destination that the consumer reads from'
+    : 'replay the events'
   return {
     title: `${consumer} missed ${atLeast(diagnostic)}${pluralize(diagnostic.count, 'event', format)}`,
-    evidence: [...deliveries, 'deliveries within the missedAfter period have not been checked yet'],
+    evidence: [
+      ...deliveries,
+      ...(hasFanOut ? ['an event is listed once for each destination that received it'] : []),
+      'deliveries are checked only after alarms.missedAfter, so the gap may continue',
+    ],
     advice:
       "check the consumer's queue and dead-letter queue. If the events are not there, fix its route, subscription or handler, " +
-      `and then ${replay}. If they never went to the consumer's destination, specify it with --to. See "Missed events" in the runbook`,
+      `and then ${replay}. To reach only this consumer, or one that reads from another destination, add --to with a destination for its queue. ` +
+      'See "Missed events" in the runbook',
   }
 }

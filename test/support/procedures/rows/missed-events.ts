@@ -15,7 +15,10 @@ async function readMissedCheck(shop: Shop): Promise<Check> {
 async function loseEvents(shop: Shop) {
   const types = [{ eventType: 'OrderPlaced', sinceMs: Date.parse(await shop.now()) }]
   const declaration = { installation: 'shop', afterSeconds: 0, consumers: [{ name: 'stock', types }], removed: [] }
-  await shop.database.query('UPDATE outbox.meta SET expected_consumers = $1', [JSON.stringify(declaration)])
+  // The shop's deployments remove the declaration because its configuration has no alarms.
+  const declare = () =>
+    shop.database.query('UPDATE outbox.meta SET expected_consumers = $1', [JSON.stringify(declaration)])
+  await declare()
 
   await shop.targets.disableRule('stock', 'bus')
   const lost = await shop.writeBacklog({ type: 'OrderPlaced', destination: 'bus' })
@@ -26,22 +29,29 @@ async function loseEvents(shop: Shop) {
   const { diagnostic } = await readMissedCheck(shop)
   expect(diagnostic).toMatchObject({ cause: 'events-missed', count: lost.length })
   const { fromMs, untilMs } = (diagnostic as Extract<Check['diagnostic'], { cause: 'events-missed' }>).groups[0]!
-  return { lost, from: new Date(fromMs).toISOString(), until: new Date(untilMs).toISOString() }
+  return { lost, declare, from: new Date(fromMs).toISOString(), until: new Date(untilMs).toISOString() }
 }
 
 const expectCleared = (shop: Shop) => async () => expect(await readMissedCheck(shop)).toMatchObject({ ok: true })
 
 export const missedEventsRows: readonly Row[] = [
   {
-    title: 'the events that a consumer missed are replayed to its bus',
+    title: 'the events that a consumer missed are replayed to its queue',
     section: `${runbook}#Missed events`,
     async cause(shop) {
-      const { from, until } = await loseEvents(shop)
+      const { from, until, declare } = await loseEvents(shop)
+      const addDestination = async () => {
+        await shop.deploy({ stock: shop.targets.destinationOf('stock') })
+        await declare()
+      }
+      // This subscriber has no records of the events, so a replay to the bus would apply them.
+      await shop.targets.subscribeToBus('search')
+
       return {
-        values: { '<destination>': 'bus', '<from>': from, '<until>': until },
+        values: { '<destination>': 'bus', '<target>': 'stock', '<from>': from, '<until>': until },
         prose: [
           [/Fix the cause/, nothing],
-          [/Decide where to replay/, nothing],
+          [/a destination for the consumer's own queue/, addDestination],
           [/Wait for the consumer/, expectCleared(shop)],
         ],
       }
