@@ -74,7 +74,7 @@ export function reportConsumerRisks(
   if (schemaManagement === 'managed-elsewhere') {
     Annotations.of(scope).addInfo(
       'The schema is managed elsewhere, so this deployment does not record alarms.consumers in the database. ' +
-        'Before you deploy, run "outbox migrate --config <file>" with the same consumers, or their alarms will fire',
+        'Before you deploy, run "outbox migrate --config <file>" with the same consumers, types and missedAfter. Otherwise, a new consumer\'s alarm fires, and a new type is not checked',
     )
   }
 }

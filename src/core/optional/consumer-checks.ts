@@ -1,7 +1,7 @@
 import type { Clock, Random } from '../model/clock.js'
 import { type Deadline, deadlineAfter, unlessStopped } from '../model/deadline.js'
 import { SqlError } from '../model/errors.js'
-import type { ConsumerStore, Telemetry } from '../ports/index.js'
+import type { ConsumerPosition, ConsumerStore, Telemetry } from '../ports/index.js'
 import {
   type ConsumerReport,
   ConsumerScan,
@@ -40,12 +40,17 @@ export async function checkConsumers(check: ConsumerCheck): Promise<void> {
 
   const declaration = await store.readConsumerDeclaration({ deadline })
   const state = await store.readConsumerScan({ deadline }).catch(toUnreadableReason)
+  if ('fault' in state) {
+    for (const consumer of consumers) {
+      emitReport({ consumer, ...NOTHING_MISSED, unchecked: state }, telemetry)
+    }
+    return
+  }
+
   const scans: ConsumerScan[] = []
   for (const name of consumers) {
     const declared = declaration?.consumers.find((consumer) => consumer.name === name)
-    if ('fault' in state) {
-      emitReport({ consumer: name, ...NOTHING_MISSED, unchecked: state }, telemetry)
-    } else if (declaration !== null && declared !== undefined) {
+    if (declaration !== null && declared !== undefined) {
       scans.push(new ConsumerScan(declared, declaration, state))
     } else {
       // A deployment migrates before it updates the monitor.
@@ -55,20 +60,27 @@ export async function checkConsumers(check: ConsumerCheck): Promise<void> {
   }
 
   await readPagesInTurns(scans, check)
-  for (const report of scans.flatMap((scan) => scan.report({ allowsCatchingUp: true }) ?? [])) {
-    emitReport(report, telemetry)
-  }
 
+  const declaredPositions = state.positions.filter(({ consumer }) =>
+    declaration?.consumers.some(({ name }) => name === consumer),
+  )
+  const storeFailure = await storePositions(scans, declaredPositions, check).then(() => null, toUnreadableReason)
+  for (const report of scans.flatMap((scan) => scan.report({ allowsCatchingUp: true }) ?? [])) {
+    emitReport({ ...report, unchecked: report.unchecked ?? storeFailure }, telemetry)
+  }
+}
+
+async function storePositions(
+  scans: readonly ConsumerScan[],
+  stored: readonly ConsumerPosition[],
+  { store, deadline }: ConsumerCheck,
+): Promise<void> {
   const moved = scans.flatMap(({ newPosition }) => newPosition ?? [])
-  if (moved.length === 0 || 'fault' in state) {
+  if (moved.length === 0) {
     return
   }
 
-  const unmoved = state.positions.filter(
-    ({ consumer }) =>
-      declaration?.consumers.some(({ name }) => name === consumer) &&
-      !moved.some((position) => position.consumer === consumer),
-  )
+  const unmoved = stored.filter(({ consumer }) => !moved.some((position) => position.consumer === consumer))
   await store.moveConsumerScan([...moved, ...unmoved], { deadline })
 }
 

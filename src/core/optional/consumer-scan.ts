@@ -1,8 +1,11 @@
+import type { Clock } from '../model/clock.js'
 import type { ConsumerDeclaration, DeclaredConsumer } from '../model/consumer-declaration.js'
+import { deadlineAfter } from '../model/deadline.js'
 import { SqlError } from '../model/errors.js'
 import type { ConsumerPosition, ConsumerStore, MissedEvents, MissedEventsPage, SqlCallOptions } from '../ports/index.js'
 
 const MAX_LAG_MS = 86_400_000
+const INSPECTION_MS = 2000
 
 /** The result of comparing deliveries with one consumer's inbox. */
 export interface ConsumerReport extends MissedEvents {
@@ -116,8 +119,15 @@ export class ConsumerScan {
   }
 }
 
-/** Checks one page for each declared consumer without moving its position. */
-export async function inspectConsumers(store: ConsumerStore, options?: SqlCallOptions): Promise<ConsumerReport[]> {
+/**
+ * Checks each declared consumer without moving its position. Reads one page per consumer, and then briefly continues so
+ * that a repaired page doesn't hide the rest of a gap.
+ */
+export async function inspectConsumers(
+  store: ConsumerStore,
+  clock: Clock,
+  options?: SqlCallOptions,
+): Promise<ConsumerReport[]> {
   const declaration = await store.readConsumerDeclaration(options)
   if (declaration === null || declaration.consumers.length === 0) {
     return []
@@ -129,8 +139,12 @@ export async function inspectConsumers(store: ConsumerStore, options?: SqlCallOp
   }
 
   const scans = declaration.consumers.map((consumer) => new ConsumerScan(consumer, declaration, state))
-  for (const scan of scans.filter(({ hasMorePages }) => hasMorePages)) {
-    await scan.readPage(store, options)
-  }
+  const deadline = deadlineAfter(clock, INSPECTION_MS)
+  do {
+    for (const scan of scans.filter(({ hasMorePages }) => hasMorePages)) {
+      await scan.readPage(store, options)
+    }
+  } while (scans.some(({ hasMorePages }) => hasMorePages) && deadline.remainingMs() > 0)
+
   return scans.flatMap((scan) => scan.report({ allowsCatchingUp: false }) ?? [])
 }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { checkConsumers } from '../../../src/core/optional/consumer-checks.js'
+import { inspectConsumers } from '../../../src/core/optional/consumer-scan.js'
 import type { ConsumerPosition, ConsumerStore, MissedEventsPage } from '../../../src/core/ports/index.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
@@ -16,6 +17,7 @@ function setUpMonitor({ names = ['stock'], lagMs = 3 * DAY_MS, pageMs = 4000, pa
     searched: [] as string[],
     page: {} as Partial<MissedEventsPage>,
     failure: undefined as Error | undefined,
+    moveFailure: undefined as Error | undefined,
     random: 0,
   }
   const clock = { nowMs: () => state.nowMs, epochMs: () => state.nowMs, sleep: () => Promise.resolve() }
@@ -24,7 +26,10 @@ function setUpMonitor({ names = ['stock'], lagMs = 3 * DAY_MS, pageMs = 4000, pa
   const store: ConsumerStore = {
     readConsumerDeclaration: () => Promise.resolve({ installation: null, afterSeconds: 0, consumers, removed: [] }),
     readConsumerScan: () => Promise.resolve({ positions: state.positions, nowMs: state.nowMs }),
-    moveConsumerScan: (positions) => Promise.resolve(void (state.positions = positions)),
+    moveConsumerScan: (positions) =>
+      state.moveFailure === undefined
+        ? Promise.resolve(void (state.positions = positions))
+        : Promise.reject(state.moveFailure),
     findMissedEvents({ consumer, fromMs, untilMs }, options) {
       state.searched.push(consumer.name)
       const remainingMs = options!.deadline!.remainingMs()
@@ -55,7 +60,7 @@ function setUpMonitor({ names = ['stock'], lagMs = 3 * DAY_MS, pageMs = 4000, pa
     state.nowMs = startMs + MINUTE_MS
     return telemetry
   }
-  return { state, run }
+  return { state, run, inspect: () => inspectConsumers(store, clock, { deadline: deadlineAfter(clock, 60_000) }) }
 }
 
 test('the monitor makes no call without the setting', async () => {
@@ -120,4 +125,24 @@ test('a read-only monitor checks the receipts without storing a position', async
 
   expect(telemetry.metrics).toMatchObject([{ value: 0 }])
   expect(state.positions).toEqual([])
+})
+
+test('a missing privilege to store the position counts as one event instead of failing the run', async () => {
+  const { state, run } = setUpMonitor({ lagMs: MINUTE_MS })
+  state.moveFailure = new SqlError('permanent', 'permission denied', { errorName: 'Denied', sqlState: '42501' })
+
+  const telemetry = await run()
+
+  expect(telemetry.metrics).toMatchObject([{ value: 1 }])
+  expect(telemetry.logged('consumer-unchecked')).toMatchObject([{ fault: 'unreadable' }])
+})
+
+test.each([
+  [500, 'abab'],
+  [5000, 'ab'],
+])('status reads pages of %d ms for two seconds, and at least one per consumer', async (pageMs, searched) => {
+  const { state, inspect } = setUpMonitor({ names: ['a', 'b'], lagMs: 10 * MINUTE_MS, pageMs })
+
+  expect(await inspect()).toMatchObject([{ isPartial: true }, { isPartial: true }])
+  expect(state.searched.join('')).toBe(searched)
 })
