@@ -3,11 +3,11 @@
 -- so a new epoch invalidates all key floors without deleting any rows.
 --
 -- The epoch changes in two cases:
---   1. The queue gets a floor after a period without renewals. This prevents key floors from
---      surviving a restore that reset seq to a lower value.
---   2. An entry is added to the audit log. A reroute, replay or repair can queue an event below its
---      key's floor. Routines from earlier releases also write these entries, and any snapshot that
---      includes the event includes the entry.
+--   1. The queue gets a new floor, or its floor is renewed after a long break. This prevents key
+--      floors from surviving a restore that reset seq to a lower value.
+--   2. An entry is added to the audit log. An operator's reroute, replay or repair can queue an
+--      event below its key's floor. Routines from earlier releases also write these entries, and
+--      any snapshot that includes the event includes the entry.
 CREATE FUNCTION outbox.key_floor_epoch(p_destination VARCHAR(255))
 RETURNS VARCHAR(100)
 READS SQL DATA

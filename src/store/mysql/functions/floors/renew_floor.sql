@@ -1,7 +1,7 @@
 -- Sets a destination's floor if many dead index records precede its first due event, and removes
--- the floor otherwise. A floor is a low-water mark for next_at. Searches for first attempts (see
--- lease_events.sql) start there to skip dead records that InnoDB can't purge while an old snapshot
--- is held.
+-- the floor otherwise. A floor is a low-water mark for next_at. Most searches for first attempts
+-- (see lease_events.sql) start there to skip dead records that InnoDB can't purge while an old
+-- snapshot is held.
 --
 -- The floor is only a hint. An event can appear below it, for example when a long-running
 -- transaction commits. That event is found after the floor expires, when claim() calls this
@@ -14,7 +14,8 @@ BEGIN
   -- A routine can't count the records that InnoDB skips, so time the search instead. This threshold
   -- corresponds to about 20,000 dead records.
   DECLARE c_slow_search_us INT DEFAULT 2000;
-  -- Require multiple slow searches because one might just have waited for the CPU or disk.
+  -- For a new floor, require multiple slow searches because one might just have waited for the CPU
+  -- or disk.
   DECLARE c_searches_for_new_floor INT DEFAULT 3;
   -- Set the floor at least this far in the past so that ordinary transactions have time to commit.
   DECLARE c_slack_seconds INT DEFAULT 1;

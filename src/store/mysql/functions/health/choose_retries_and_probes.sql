@@ -18,7 +18,7 @@ BEGIN
   DECLARE c_priority_retry INT DEFAULT -1;
   DECLARE c_probes INT DEFAULT 10;
   DECLARE c_probes_for_new_events INT DEFAULT 2;
-  -- The number of events that choose_heads() examines at each end of the queue.
+  -- The base number of events that choose_heads() examines at each end of the queue.
   DECLARE c_narrow_window INT DEFAULT 100;
   DECLARE c_wide_window INT DEFAULT 10000;
 
@@ -33,8 +33,8 @@ BEGIN
   SET p_chosen = JSON_ARRAY();
 
   IF v_is_probe AND NOT v_has_failures THEN
-    -- There were no consecutive failures, so throttling opened the circuit. A single event is
-    -- enough to test whether the destination is still throttling.
+    -- A rejections count of 0 means that throttling opened the circuit (see update_circuit.sql). A
+    -- single event is enough to test whether the destination is still throttling.
     CALL choose_heads(p_destination, c_priority_operator, 1, c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_priority_first_attempt, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_priority_retry, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);

@@ -1,6 +1,6 @@
 -- Returns whether calling choose_retries_and_probes() again would reach more events after a call
--- that returned none. That call parked the blocked events it examined, so any due, unleased event
--- that remains hasn't been examined yet.
+-- that returned none. That call parked the blocked events it examined, up to a limit, so the next
+-- call gets further if any due, unleased event remains.
 --
 -- The caller must hold the destination lock. For the optimizer hints, see lease_events.sql.
 CREATE FUNCTION outbox.has_retries_or_probes_left(p_destination VARCHAR(255), p_retries INT, p_in_flight JSON)

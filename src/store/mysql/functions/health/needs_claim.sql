@@ -1,4 +1,5 @@
--- Returns whether a claim would find work for a destination, ignoring suspected poison events. The
+-- Returns whether a claim might find work for a destination, ignoring suspected poison events.
+-- Leased and rate-limited events count as work, and the caller must check for an open circuit. The
 -- arguments are columns from the destination's row.
 --
 -- Unlike on PostgreSQL, an idle half-open circuit doesn't count as work because the claim that

@@ -1,6 +1,7 @@
 -- Pauses or resumes a destination and records the action in the audit log. Returns false if the
--- destination doesn't exist or is already in that state. Repeating a recorded p_request returns
--- true and has no effect. The keep_pause trigger protects the pause from other updates.
+-- destination doesn't exist or is already in that state, unless this pause replaces a pause for a
+-- rename. Repeating a recorded p_request returns true and has no effect. The keep_pause trigger
+-- protects the pause from other updates.
 CREATE FUNCTION outbox.set_paused(
   p_destination VARCHAR(255),
   p_paused BOOLEAN,

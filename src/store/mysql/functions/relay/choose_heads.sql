@@ -1,12 +1,14 @@
--- Selects up to p_count due heads with the specified priority, excluding the events in p_in_flight,
--- and appends their seq values to p_chosen. It examines p_window events at each end of the queue
--- and parks up to c_max_parked of them if they aren't heads. An event without an ordering key
--- counts as a head. For these terms and the optimizer hints, see lease_events.sql.
+-- Selects up to p_count due heads with the specified priority, excluding suspected poison events
+-- and the events in p_in_flight, and appends their seq values to p_chosen. It examines p_window
+-- events at each end of the queue and parks up to c_max_parked of them if they aren't heads. An
+-- event without an ordering key counts as a head. For these terms and the optimizer hints, see
+-- lease_events.sql.
 --
 -- Many of these events might be rejected for the same reason, so the selection is varied to keep
 -- them from delaying a healthy event. The first few picks alternate between the newest event, the
 -- rarest type and the oldest event, and the rest are random. The exception is first attempts while
--- the circuit is closed, which are selected newest first.
+-- the circuit is closed, which are selected newest first. In both cases, events with fewer failed
+-- attempts count as newer.
 --
 -- The caller must hold the destination lock.
 CREATE PROCEDURE outbox.choose_heads(

@@ -1,6 +1,7 @@
 -- Calculates how many events a claim can take from one destination, and how many of them can be
 -- retries. p_rows is the claim's remaining capacity. For p_limits, see claim.sql. The maxRows limit
--- applies only if p_is_ordinary is true, which excludes probes and suspects.
+-- applies only if p_is_ordinary is true, which excludes probes and suspects. The caller lets probes
+-- exceed the results.
 --
 -- maxPerSecond is a token bucket shared by all relays. Each claimed event advances rate_used_until
 -- by 1 / maxPerSecond seconds. A claim can take events until that time is more than

@@ -9,9 +9,9 @@
 --               first attempts.
 --   front       The first attempts that have been due the longest.
 --   preferred   Events that go ahead of the front, such as retries and probes.
---   parked      Hidden from scans for due events (next_at is NULL) until the preceding event with
---               the same key leaves the queue. Events are parked if their head can't be claimed, so
---               a blocked key doesn't slow down later claims.
+--   parked      Hidden from scans for due events (next_at is NULL) until the event becomes a head,
+--               although a run can still include it. Events are parked mainly when their head can't
+--               be claimed, so a blocked key doesn't slow down later claims.
 --   floor       A low-water mark that lets scans skip dead rows while an old snapshot is held. See
 --               the floors folder. Without a floor, v_epoch from key_floor_epoch() is NULL.
 --
@@ -26,7 +26,7 @@
 -- If the front contains only events whose head can't be claimed, this procedure parks them and
 -- searches again, for up to four rounds in total. The last round can also search the newest events
 -- so that other keys don't have to wait until a long backlog is parked. After the parking budget is
--- used up, each destination gets two rounds and parks at most c_min_parked events.
+-- used up, each destination gets up to two rounds, which park at most c_min_parked events.
 --
 -- Optimizer hints used in queue searches:
 --   FORCE INDEX   The queue's statistics are usually stale, so every read specifies its index.

@@ -2,8 +2,9 @@
 -- which hides them from later scans. If p_keys isn't NULL, only events with a key in that JSON
 -- array are parked.
 --
--- The search is limited to the front of the queue, starting at p_from. Otherwise, a blocked key
--- with few events would cause a scan of the whole backlog.
+-- The search is limited to the front of the queue, starting at p_from, or to the earliest due
+-- suspects if p_max_crashes is positive. Without this limit, a blocked key with few events would
+-- cause a scan of the whole backlog.
 --
 -- The caller must hold the destination lock. For the front, the other parameters and the optimizer
 -- hints, see lease_events.sql.

@@ -1,5 +1,5 @@
 -- Records the heartbeat for a relay or cleanup run. Each run calls this function at the start, with
--- p_totals set to NULL, and again when it finishes.
+-- p_totals set to NULL, and again if it finishes without an error. Helper relays don't call it.
 CREATE FUNCTION outbox.record_pass(p_id VARCHAR(255), p_kind VARCHAR(20), p_version VARCHAR(255), p_totals LONGTEXT)
 RETURNS INT
 MODIFIES SQL DATA

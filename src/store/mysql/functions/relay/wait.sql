@@ -1,12 +1,14 @@
 -- Waits up to p_wait_ms until an event is due at one of p_destinations, a JSON array of names, or
--- until an unrouted event needs routing.
+-- until an unrouted event needs routing. An expired floor also ends the wait. Destinations with an
+-- open circuit are ignored, and so are delayed retries (see needs_claim.sql).
 --
--- The relay calls this procedure before it claims. claim() can't poll because a function has a
--- single snapshot.
+-- An idle relay calls this procedure before it claims, except with the drain profile. claim() can't
+-- poll because a function has a single snapshot.
 CREATE PROCEDURE outbox.wait(p_destinations LONGTEXT, p_wait_ms INT)
 MODIFIES SQL DATA
 BEGIN
-  -- Poll more often if there was a delivery in the last second, because more events are likely.
+  -- Poll more often if an event was claimed and delivered in the last second, because more events
+  -- are likely.
   DECLARE c_busy_poll_seconds DECIMAL(4, 3) DEFAULT 0.008;
   DECLARE c_idle_poll_seconds DECIMAL(4, 3) DEFAULT 0.025;
   DECLARE c_unrouted VARCHAR(255) DEFAULT '';
