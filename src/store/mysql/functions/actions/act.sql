@@ -2,9 +2,9 @@
 -- of affected events. Repeating a recorded p_request returns the earlier result and has no effect.
 -- For the actions, see apply_action.sql.
 --
--- p_events is a JSON array of {"seq", "destination"}. The caller selects these events in
--- mysql/operations.ts because this function must know which destinations to lock before it reads
--- anything.
+-- p_events is a JSON array of {"seq", "destination"}. The caller selects these events, in
+-- mysql/operations.ts or with find_failed(), because this function must know which destinations to
+-- lock before it reads anything.
 CREATE FUNCTION outbox.act(
   p_action VARCHAR(20),
   p_events LONGTEXT,
@@ -33,7 +33,7 @@ BEGIN
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
 
   -- Lock the destinations in name order, like lock_destinations(). Use an upsert because a
-  -- destination that a writer misspelled doesn't have a row to lock yet.
+  -- destination might not have a row to lock yet, for example if a writer misspelled its name.
   INSERT INTO destinations (name, configured)
   SELECT DISTINCT given.name, FALSE
   FROM JSON_TABLE(

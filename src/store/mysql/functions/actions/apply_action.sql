@@ -7,7 +7,8 @@
 --   release       Clears the ordering keys of failed events so that later events can continue.
 --   reroute       Moves the events to p_target, preserving their position.
 --   discard       Removes the events without delivering them.
---   acknowledge   Prevents the events from triggering alarms.
+--   acknowledge   Prevents the events from triggering alarms. This is reset if an event later fails
+--                 or is redriven.
 --
 -- STRAIGHT_JOIN and FORCE INDEX force one lookup per event. A scan would lock gaps that writers
 -- insert into.

@@ -1,5 +1,6 @@
--- Queues lost events, which aren't in any queue and have no receipt because they were written while
--- the enqueue trigger was missing. If p_request is NULL, this function only counts them.
+-- Queues lost events, which aren't in any queue and have no receipt, for example because they were
+-- written while the enqueue trigger was missing. If p_request is NULL, this function only counts
+-- them.
 --
 -- Each call examines the next p_scan events after the ID p_after. For the first page, specify NULL.
 --

@@ -1,6 +1,6 @@
 -- Returns an adopted table's columns, default expressions and triggers as JSON, or NULL if the
--- table isn't adopted. The monitor and operators can't read these from information_schema because
--- they have no privileges on the service's tables.
+-- table has no row in adoptions. An undone adoption keeps its row. The monitor and operators can't
+-- read these from information_schema because they have no privileges on the service's tables.
 --
 -- The result includes only what this function's definer can see. The "account" field identifies the
 -- definer, which is the user that ran the migration.

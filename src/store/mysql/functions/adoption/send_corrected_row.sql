@@ -6,12 +6,13 @@
 -- Returns one of these values:
 --   sent         The event was written, the row passed validation, or p_request is already
 --                in the audit log.
---   duplicate    An identical event already exists.
+--   duplicate    An event with the same ID or idempotency key already exists, and its type,
+--                payload, aggregate ID and destination match. The row is still deleted.
 --   gone         The row doesn't exist.
 --   Other text   The reason that the row is still invalid. The row isn't changed.
 --
--- Each call handles one row, so it locks only one ordering key and can't deadlock with a service
--- that writes multiple keys.
+-- Each call handles one row, so it locks at most one ordering key. Locking more could deadlock with
+-- a service that writes multiple keys.
 CREATE FUNCTION outbox.send_corrected_row(
   p_id BIGINT,
   p_correction LONGTEXT,

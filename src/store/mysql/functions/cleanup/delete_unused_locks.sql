@@ -2,8 +2,8 @@
 -- key. p_taken comes from take_writer_locks(). For guard rows, see ADR 14.
 --
 -- The row for an idempotency key must exist as long as its event does (see prune_locks.sql). The
--- row for an ordering key must exist while events with that key are queued (see
--- check_key_idle.sql).
+-- row for an ordering key is kept because events with that key might be queued, and
+-- check_key_idle() uses its queued_at to detect them.
 CREATE PROCEDURE outbox.delete_unused_locks(p_taken JSON)
 MODIFIES SQL DATA
 BEGIN

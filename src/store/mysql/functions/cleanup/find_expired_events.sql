@@ -5,7 +5,7 @@
 -- Results:
 --   p_ids    A JSON array of event IDs, or NULL if none were found.
 --   p_last   The time of the last processed receipt, or NULL if no events were found and no
---            receipts remain.
+--            receipts past retention remain to be read.
 --
 -- FORCE INDEX makes each subquery a single lookup, regardless of statistics. NOT EXISTS is avoided
 -- because it could become an antijoin that reads the whole table. The condition on attempts is

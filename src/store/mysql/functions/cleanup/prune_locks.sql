@@ -1,14 +1,15 @@
--- Deletes a key's writer_locks row if the next cleanup() call will delete the key's last event. At
--- the end of a cleanup run, it searches for rows without any events instead. Deleting an unlocked
--- row is safe because the next writer inserts it again.
+-- Deletes a key's writer_locks row if the next cleanup() call will delete the key's newest event,
+-- unless a writer holds the row or its queued_at is recent. At the end of a cleanup run, it
+-- searches for rows without any events instead. Deleting an unlocked row is safe because the next
+-- writer inserts it again.
 --
 -- An event with an idempotency key is deleted here, together with its lock row, and cleanup()
 -- deletes its receipts later. If the event outlived the row, the prepare_event trigger wouldn't
 -- detect a repeated key, and the unique index would take a gap lock when rejecting it.
 --
--- This procedure never waits for a writer or locks a gap. It can't be a function because it
--- requires SKIP LOCKED and READ COMMITTED. STRAIGHT_JOIN and FORCE INDEX force one lookup per key,
--- regardless of statistics.
+-- This procedure skips the keys that writers hold instead of waiting, and it never locks a gap. It
+-- can't be a function because it requires SKIP LOCKED and READ COMMITTED. STRAIGHT_JOIN and FORCE
+-- INDEX force one lookup per key, regardless of statistics.
 CREATE PROCEDURE outbox.prune_locks(p_retention_seconds BIGINT, p_max_rows INT, p_from DATETIME(6))
 MODIFIES SQL DATA
 BEGIN
@@ -65,8 +66,9 @@ BEGIN
     INTO v_unused
     FROM unused;
   ELSEIF v_last IS NULL THEN
-    -- Check a random sample for rows without events. These are left behind if a writer held the
-    -- row, or if its events were deleted manually or by the cleanup in release 0.1.0.
+    -- Check a random sample for rows without events. These are left behind if the row was held by a
+    -- writer or had a recent queued_at, or if its events were deleted manually or by the cleanup in
+    -- release 0.1.0.
     WITH sample AS (
       (
         SELECT kind, lock_key

@@ -1,8 +1,9 @@
 -- Deletes the events in p_ids, a JSON array, from every table and unblocks their ordering keys.
 -- Removing an event doesn't change the order of the others. The caller is erase_step().
 --
--- An event is left intact and counted in p_held if it's leased, locked by a writer or blocking a
--- later event that must also be erased.
+-- An event is left intact and counted in p_held if it can't be erased yet, for example because it's
+-- leased, locked by a writer or blocking a later event that must also be erased. For all cases, see
+-- lock_erasable.sql and spare_blockers.sql.
 --
 -- STRAIGHT_JOIN and FORCE INDEX force one lookup per event because a scan would wait for writers.
 CREATE PROCEDURE outbox.erase_events(

@@ -2,7 +2,8 @@
 --
 -- For p_selector, see read_selector.sql. p_request must be a new UUID for each erasure. The
 -- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
--- lost response. The entry never contains the selector's value.
+-- lost response. The entry doesn't store the selector's value, and the value is redacted from its
+-- reason.
 --
 -- The "events" step erases the matching events. The "errors", "audit", "locks" and "others" steps
 -- then sweep the rest of the outbox for the value, and the "swept" flag tracks this sweep. The

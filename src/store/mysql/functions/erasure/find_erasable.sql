@@ -2,9 +2,10 @@
 -- read_selector(), or to NULL if the batch is empty. p_after is the cursor. Specify NULL for the
 -- first call, and repeat until it's NULL again.
 --
--- The search returns the newest events first because a key's blocker must be erased last (see
--- spare_blockers.sql). Starting with the oldest would require another search. FORCE INDEX provides
--- this order without a sort, regardless of statistics.
+-- A search by aggregate ID or ordering key returns the newest events first because a key's blocker
+-- must be erased last (see spare_blockers.sql). Starting with the oldest would require another
+-- search. FORCE INDEX provides this order without a sort, regardless of statistics. A text search
+-- goes from high IDs to low IDs, which is newest first for UUIDv7.
 CREATE PROCEDURE outbox.find_erasable(p_selector JSON, INOUT p_after TEXT, OUT p_ids JSON)
 READS SQL DATA
 BEGIN

@@ -1,5 +1,5 @@
--- Returns whether the JSON text p_text contains p_word with no adjacent letter or digit, ignoring
--- case.
+-- Returns whether the JSON text p_text contains p_word with no adjacent ASCII letter or digit,
+-- ignoring case.
 --
 -- On large texts, the pattern from value_pattern() would exceed regexp_time_limit. This function
 -- avoids that by using a pattern that starts with a fixed character.

@@ -81,9 +81,9 @@ BEGIN
 
   CALL take_writer_locks(v_keys, p_locks, v_busy);
 
-  -- Keep an event if a writer holds one of its writer_locks rows. Without the event, a later call
-  -- couldn't find that row. The exception is an ordering key that contains the erased value,
-  -- because erase_writer_locks() finds those rows.
+  -- Keep an event if a writer holds one of its writer_locks rows in v_keys. Without the event, a
+  -- later call couldn't find that row. The exception is an ordering key that contains the erased
+  -- value, because erase_writer_locks() finds those rows.
   SELECT JSON_ARRAYAGG(item.id)
   INTO p_free
   FROM JSON_TABLE(v_settled, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item

@@ -1,7 +1,7 @@
 -- Prevents an erasure from causing the delivery of events that it's supposed to erase. A blocker is
--- a queued event that has an ordering key and has failed, was rejected or is a suspected poison
--- event. Erasing a blocker lets relays send the events behind it, so the blocker must remain while
--- any of those events still has to be erased.
+-- a queued event that has an ordering key and has failed, had an unsuccessful attempt or is a
+-- suspected poison event. Erasing a blocker lets relays send the events behind it, so the blocker
+-- must remain while any of those events still has to be erased.
 --
 -- p_free is a JSON array of the events in the p_ids batch that could be erased now. This procedure
 -- removes the blockers that must remain, and sets p_free to NULL if no events are left. A blocker

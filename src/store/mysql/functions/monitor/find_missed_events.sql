@@ -1,5 +1,5 @@
 -- Compares one page of receipts with a consumer's inbox, and returns a MissedEventsPage (see
--- consumer-store.ts) as JSON. ADR 62 defines a missed event.
+-- src/core/ports/consumer-store.ts) as JSON. ADR 62 defines a missed event.
 --
 -- p_since is a JSON object that maps each event type to the time from which the consumer must
 -- handle it. The page starts at p_from_ms and ends after about p_rows receipts or at p_until_ms.

@@ -14,8 +14,8 @@ BEGIN
         AND t.event_object_table = 'events'
         AND t.trigger_name LIKE 'enqueue%'
     ),
-    -- InnoDB can't purge rows deleted after the oldest transaction started, even if that
-    -- transaction uses another database on the server.
+    -- The oldest transaction can prevent InnoDB from purging rows deleted after it started, even if
+    -- it uses another database on the server.
     'oldest_transaction_ms', (
       SELECT TIMESTAMPDIFF(MICROSECOND, CONVERT_TZ(MIN(x.trx_started), 'SYSTEM', '+00:00'), UTC_TIMESTAMP(6)) DIV 1000
       FROM information_schema.innodb_trx x

@@ -2,8 +2,8 @@
 -- transaction.
 --
 -- p_destinations is a JSON array of {"name", "target"}. p_routes is a JSON array of {"eventType",
--- "to", "skips"}, where "eventType" is a LIKE pattern and "to" is an array of destination names. An
--- event uses the first route that matches its type.
+-- "to", "skips"}, where "eventType" is a LIKE pattern and "to" is an array of destination names.
+-- Unless its writer specified a destination, an event uses the first route that matches its type.
 --
 -- An open SERIALIZABLE write transaction holds shared locks on the routes. Waiting for those locks
 -- would block relays and other SERIALIZABLE writers, so this procedure polls for 5 seconds instead.
