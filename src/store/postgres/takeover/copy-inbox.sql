@@ -1,8 +1,8 @@
 -- Copies one batch of the inbox rows recorded before link-inbox.sql linked the old and new inbox
 -- tables.
 --
--- The lock timeout is shorter than the default deadlock_timeout, so a deadlock aborts this batch
--- instead of a consumer's transaction.
+-- The lock timeout is shorter than the default deadlock_timeout, so a deadlock normally aborts this
+-- batch instead of a consumer's transaction.
 SET LOCAL lock_timeout = '200ms';
 
 DO $$

@@ -1,8 +1,8 @@
 -- Copies the oldest rows from the old queue to the new queue. Within a key, seq follows commit
 -- order, so a batch never skips an earlier event with the same key.
 --
--- The rows are parked with a next_at in the far future because relays can't read their events until
--- move-table.sql moves the old outbox table to the new schema.
+-- Rows that haven't failed are parked with a next_at in the far future because relays can't read
+-- their events until move-table.sql moves the old outbox table to the new schema.
 DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 5000;

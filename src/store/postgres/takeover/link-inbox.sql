@@ -1,5 +1,5 @@
 -- Keeps outbox_inbox and inbox in sync so that an event recorded in one table causes a conflict in
--- the other.
+-- the other. Rows with a replay ID aren't copied to the old table.
 --
 -- New consumers insert into inbox directly, and a BEFORE trigger makes old consumers insert there
 -- first too. If two consumers race for the same event, one waits for the other's inbox row, so they

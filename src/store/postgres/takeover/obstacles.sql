@@ -10,7 +10,7 @@ WITH tables AS (
   WHERE (SELECT relkind FROM pg_class WHERE oid = to_regclass('{{old}}.outbox')) <> 'v'
 ),
 -- Find the objects that depend on the tables being replaced. Objects that depend on the old outbox
--- table aren't affected because they move with it.
+-- table move with it, so they aren't included here.
 dependents AS (
   SELECT pg_depend.*, reader.oid AS view_oid, reader.relkind
   FROM tables

@@ -4,7 +4,7 @@ DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 5000;
 BEGIN
-  -- Any change to a queue requires its destination lock.
+  -- Updating queued events requires their destination locks.
   PERFORM FROM destinations ORDER BY name FOR UPDATE;
 
   WITH batch AS (

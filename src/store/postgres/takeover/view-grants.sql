@@ -1,6 +1,6 @@
 -- Copies the privileges of the writer and operator roles from the current tables to the format 1
--- views. Every migration runs this file because a restore can lose grants, and because disabled
--- shared roles must also lose access to the views.
+-- views. After a takeover, every migration runs this file because a restore can lose grants, and
+-- because disabled shared roles must also lose access to the views.
 DO $$
 DECLARE
   c_shared_roles CONSTANT text := 'outbox_writer, outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator';

@@ -1,7 +1,7 @@
 -- Applies an operator's action to up to p_max_rows queued events, records it in the audit log and
--- returns the number of affected events. Each batch requires a new p_request because repeating one
--- returns the earlier result. For the actions, see apply_action.sql. For the filter, see
--- choose.sql.
+-- returns the number of affected events. Each batch requires a new p_request because repeating a
+-- recorded one returns the earlier result. For the actions, see apply_action.sql. For the filter,
+-- see choose.sql.
 CREATE OR REPLACE FUNCTION act(p_action text, p_filter text, p_max_rows integer, p_actor text, p_reason text, p_request uuid)
 RETURNS bigint
 LANGUAGE plpgsql

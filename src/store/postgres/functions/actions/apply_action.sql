@@ -3,11 +3,11 @@
 --
 -- Actions:
 --   send          Makes the events due now, overriding any retry delay, schedule or backoff.
---   redrive       Retries failed events at their original position in the queue.
+--   redrive       Retries failed events, preserving their order within each key.
 --   release       Clears the keys of failed events so that later events can continue.
---   reroute       Moves the events to p_target, preserving their position.
+--   reroute       Moves the events to p_target, preserving their order within each key.
 --   discard       Removes the events without delivering them.
---   acknowledge   Prevents the events from triggering alarms.
+--   acknowledge   Prevents the events from triggering alarms until they next fail or are redriven.
 CREATE OR REPLACE FUNCTION apply_action(p_action text, p_destination text, p_ids uuid[], p_target text, p_audit_id bigint)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Queues lost events, which aren't in any queue and have no receipt because they were written while
--- the enqueue trigger was disabled. If p_request is null, this function only counts the events.
+-- Queues lost events, which aren't in any queue and have no receipt, for example because they were
+-- written while the enqueue trigger was disabled. If p_request is null, this function only counts
+-- the events.
 --
 -- Each call examines the next p_scan events after the ID p_after. For the first page, specify null.
 --

@@ -39,7 +39,7 @@ AS $$
       SELECT nextval('queue_seq') AS seq, clock_timestamp() AS now, *
       FROM requested
       -- OFFSET 0 prevents the subquery from being flattened, so an event gets the same seq and time
-      -- at every destination.
+      -- at every destination in its route.
       OFFSET 0
     ) AS event
     -- Like the enqueue trigger, don't treat a keyed event as scheduled if it's due within a second.

@@ -1,5 +1,6 @@
 -- Appends the source-id header to a JSON object without reformatting the existing text. If the
--- object already has that header, readers use the last occurrence.
+-- object already has that header, readers use the last occurrence. If p_source_id is null, no
+-- header is added.
 CREATE OR REPLACE FUNCTION adopted_headers(p_headers text, p_source_id text)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Returns the reason that the events table would reject a row from an adopted table, or null if the
--- row is valid. The reason starts with a column name and never quotes a value.
+-- Returns the reason that a row from an adopted table is invalid, or null if it's valid. Conflicts
+-- with existing events aren't checked. The reason starts with a column name and never quotes a
+-- value.
 --
 -- Catching the error from the INSERT in send_row() instead would assign a subtransaction ID to each
 -- row, and more than 64 of those in one transaction slow down the whole server. The exception block

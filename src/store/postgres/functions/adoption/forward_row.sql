@@ -1,8 +1,9 @@
--- The second trigger on an adopted table. It forwards the row that the first trigger mapped and
--- stored in a setting.
+-- The last outbox trigger on an adopted table. It forwards the row that an earlier trigger mapped
+-- and stored in a setting.
 --
--- Only the first trigger accesses the original row, and it runs with the service's privileges. This
--- ensures that the table owner's casts and functions never run with the outbox owner's privileges.
+-- Only the earlier triggers access the original row, and they run with the service's privileges.
+-- This ensures that the table owner's casts and functions never run with the outbox owner's
+-- privileges.
 --
 -- Installed triggers outlive releases. You can add fields to the setting's JSON, but don't change
 -- the meaning of existing fields.

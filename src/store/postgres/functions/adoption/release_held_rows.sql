@@ -1,5 +1,6 @@
 -- Sends up to p_max_rows of the oldest rows held during a backfill, and returns the number of rows
--- processed. The caller must have locked the adoption_moves row for p_source.
+-- processed. Rows that are marked as sent are only deleted. The caller must have locked the
+-- adoption_moves row for p_source.
 CREATE OR REPLACE FUNCTION release_held_rows(p_source text, p_max_rows integer)
 RETURNS integer
 LANGUAGE plpgsql

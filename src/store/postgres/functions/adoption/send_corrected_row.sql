@@ -5,7 +5,7 @@
 -- p_correction is {"values": {column: text or null}, "newId", "unquote", "wrap"}.
 --
 -- Returns one of these values:
---   sent         The event was written, or the row passed validation.
+--   sent         The event was written, the row passed validation or p_request is already recorded.
 --   duplicate    An event with the same ID or idempotency key already has the same content.
 --   gone         The row doesn't exist.
 --   Other text   The reason that the row is still invalid. The row isn't changed.

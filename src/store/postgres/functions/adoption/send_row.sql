@@ -1,7 +1,7 @@
 -- Writes the event for a row from an adopted table. If the row is invalid, it's stored in
 -- refused_rows instead, unless it's already there. Returns 'sent', 'duplicate' or the reason that
--- the row is invalid. If p_row already has a reason, the row is treated as invalid without being
--- checked.
+-- the row is invalid. An invalid pending row that's already in refused_rows counts as a duplicate.
+-- If p_row already has a reason, the row is treated as invalid without being checked.
 --
 -- p_origin specifies where the row came from:
 --   new       It was just inserted.

@@ -2,9 +2,9 @@
 -- leaves its queue and gets a receipt, as if a relay had delivered it. Skipping an event is always
 -- safe because it remains queued for the relay.
 --
--- The hand_over trigger, which calls this function, exists only while there is a Debezium
--- destination. Triggers fire in name order, so enqueue() already locked the ordering keys and
--- queued the events. Other transactions can't see those rows yet, so no destination lock is
+-- The hand_over trigger, which calls this function, is installed only if a deployment has a
+-- Debezium destination. Triggers fire in name order, so enqueue() already locked the ordering keys
+-- and queued the events. Other transactions can't see those rows yet, so no destination lock is
 -- required.
 CREATE OR REPLACE FUNCTION hand_over_events()
 RETURNS trigger

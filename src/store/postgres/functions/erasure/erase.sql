@@ -4,7 +4,7 @@
 --
 -- For p_selector, see read_selector.sql. p_request must be a new UUID for each erasure. The
 -- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
--- lost response. The entry never contains the selector's value.
+-- lost response. The entry doesn't store the selector's value.
 --
 -- The "events" step erases the matching events. The "errors", "audit" and "others" steps form a
 -- sweep, which removes the selector's value from errors, the audit log and other data that doesn't

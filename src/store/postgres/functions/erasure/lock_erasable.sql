@@ -1,5 +1,6 @@
 -- Locks all destinations and the specified events, without waiting for writers. Returns the events
--- that can be erased now, which excludes any that are leased or locked by another transaction.
+-- that can be erased now, which excludes any that are leased, locked by another transaction or
+-- queued at a destination too new to have been locked.
 CREATE OR REPLACE FUNCTION lock_erasable(p_ids uuid[])
 RETURNS uuid[]
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
 -- Counts one batch of the events that erase() would remove. Returns JSON text with these fields:
---   events, undelivered, queued   The counts for this batch.
+--   events, undelivered, queued   The counts for this batch. The first two include the rows from
+--                                 adopted tables.
 --   sample                        Up to 10 event IDs.
 --   ids, refused, held            The batch's events and its rows from adopted tables.
 --   after                         The next call's p_after, or null after the last batch.

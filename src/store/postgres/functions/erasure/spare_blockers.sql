@@ -1,7 +1,7 @@
 -- Prevents an erasure from causing the delivery of events that it's supposed to erase. A queued
--- event is a blocker if it has an ordering key and it failed, was rejected or is a suspected poison
--- event. Erasing a blocker lets relays send the events behind it, so the blocker must remain while
--- any of those events still has to be erased.
+-- event is a blocker if it has an ordering key and it failed, had an unsuccessful attempt or is a
+-- suspected poison event. Erasing a blocker lets relays send the events behind it, so the blocker
+-- must remain while any of those events still has to be erased.
 --
 -- p_free lists the events in the p_ids batch that could be erased now. This function returns that
 -- list without the blockers that must remain. A blocker must remain in any of these cases:

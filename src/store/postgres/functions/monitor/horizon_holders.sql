@@ -1,5 +1,5 @@
--- Lists the holders of old snapshots, which prevent vacuum from removing the queue's dead rows. The
--- result never includes query text.
+-- Lists up to 100 holders of old snapshots, which prevent vacuum from removing the queue's dead
+-- rows. The result never includes query text.
 --
 -- A holder is listed after p_min_seconds or, if its start time is unknown, once it's
 -- p_min_transactions old. Replication slots and standbys don't have a start time. The start time of

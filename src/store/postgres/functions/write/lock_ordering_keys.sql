@@ -1,10 +1,10 @@
 -- Locks ordering keys for the rest of the transaction. p_outbox distinguishes multiple outboxes in
 -- the same database.
 --
--- A transaction's first few keys use advisory locks, which are cheap and don't leave dead rows. The
--- server's lock table is small, so a transaction with more keys, called a bulk writer, locks the
--- rest using lock_key_rows(). While a bulk writer is active, any key that gets an advisory lock is
--- also locked using lock_key_rows().
+-- Up to 16 keys per transaction use advisory locks, which are cheap and don't leave dead rows. The
+-- server's lock table is small, so a call that would exceed this limit locks all of its new keys
+-- using lock_key_rows() instead. Its transaction is then called a bulk writer. While a bulk writer
+-- is active, other transactions also use lock_key_rows() for any key that gets an advisory lock.
 --
 -- The caller must provide the search path. A SET clause would add overhead to every write.
 CREATE OR REPLACE FUNCTION lock_ordering_keys(p_outbox bigint, p_keys text[])

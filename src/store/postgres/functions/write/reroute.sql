@@ -1,7 +1,7 @@
 -- Moves one batch of unrouted events to the destinations that the current routes specify. The
--- events keep their order (seq) and age (due_at). If an event still has no route, it's parked until
--- the next configure() so that it's examined only once. reroute_horizon() prevents newer events
--- from overtaking the events in later batches.
+-- events keep their order (seq) and age (due_at). If an event still has no route, it's parked so
+-- that claims don't keep examining it. wake_unrouted() unparks it when the routes are next stored.
+-- reroute_horizon() prevents newer events from overtaking the keyed events in later batches.
 CREATE OR REPLACE FUNCTION reroute()
 RETURNS void
 LANGUAGE plpgsql
