@@ -59,7 +59,8 @@ BEGIN
   PERFORM set_config('outbox.mirroring', '', true);
 END $$;
 
--- Recreate the trigger so that it skips copied events, which are already in the new queue.
+-- Recreate the trigger so that it skips copied events. They were written to the new schema, which
+-- already handles their delivery.
 DROP TRIGGER outbox_enqueue ON {{old}}.outbox;
 CREATE TRIGGER outbox_enqueue
 AFTER INSERT ON {{old}}.outbox

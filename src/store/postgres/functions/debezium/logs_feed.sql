@@ -1,5 +1,6 @@
--- Returns whether Debezium can read the feed's changes from the WAL. If it can't, any record
--- written to the feed would be lost.
+-- Returns whether wal_level is logical and the feed is a logged table. Otherwise, Debezium can't
+-- read the feed's changes, so any record written to it would be lost. This function doesn't check
+-- the publication or the replication slot.
 CREATE OR REPLACE FUNCTION logs_feed()
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,6 @@
--- Measures the health of the queue's tables for `outbox doctor`.
+-- Returns three values for `outbox doctor`: whether the enqueue trigger is enabled, the age of the
+-- oldest transaction in this database that can hold back vacuum, and the estimated number of dead
+-- rows in the queue.
 CREATE OR REPLACE FUNCTION table_health()
 RETURNS TABLE (trigger_on boolean, oldest_transaction_ms bigint, dead_rows bigint)
 LANGUAGE sql
