@@ -25,10 +25,10 @@ const sections = readSections()
 const getCodeBlocks = (section: string) =>
   [...sections.get(section)!.matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code)
 const [sendMessage = '', queueStack = '', queueService = '', queueTest = ''] = getCodeBlocks(
-  'guide/sqs-and-sns.md#Replace a `sendMessage` call',
+  'guide/replace-a-dual-write.md#Replace a `sendMessage` call',
 )
 const [putEvents = '', busStack = '', busService = ''] = getCodeBlocks(
-  'guide/eventbridge.md#Replace a `putEvents` call',
+  'guide/replace-a-dual-write.md#Replace a `putEvents` call',
 )
 const [, busTest = ''] = getCodeBlocks('guide/existing-app.md#Test your EventBridge rules')
 const [grant = ''] = getCodeBlocks('guide/existing-app.md#Keep your database user')

@@ -22,6 +22,7 @@ const { ShopStack } = (await import(`${folder}/shop-stack.ts`)) as { ShopStack: 
 const { WarehouseStack } = (await import(`${folder}/warehouse-stack.ts`)) as { WarehouseStack: StackClass }
 
 const tutorial = readFileSync('docs/guide/serverless-tutorial.md', 'utf8')
+const readme = readFileSync('examples/serverless/README.md', 'utf8')
 
 const app = temporaryApp()
 app.node.setContext('aws:cdk:bundling-stacks', [])
@@ -46,11 +47,11 @@ it("the tutorial states the stock consumer's attempts and the time until its dea
   expect(tutorial).toContain(`After about ${attempts * delayMinutes} minutes`)
 })
 
-it("the tutorial states the time until the warehouse consumer's last attempt", () => {
+it("the example's README states the time until the warehouse consumer's last attempt", () => {
   const { attempts, delayMinutes } = getRetries(warehouse)
 
   const retryHours = ((attempts - 1) * delayMinutes) / 60
-  expect(tutorial).toContain(`gives you ${retryHours} hours`)
+  expect(readme).toContain(`gives you ${retryHours} hours`)
 })
 
 it("the tutorial's missedAfter outlasts the retries of both consumers", () => {

@@ -6,12 +6,13 @@ import ts from 'typescript'
 const TEMPLATE = 'node_modules/aws-cdk/lib/init-templates/app/typescript/tsconfig.json'
 /** An excerpt or a copy of a file has more words in its fence. The tutorial's files are compiled whole instead. */
 const BLOCK = /^ *```(?:ts|typescript)\n([^]*?)^ *```$/gm
+const OTHER_PAGES = ['docs/guide/other-libraries.md', 'docs/guide/replace-a-dual-write.md']
 const DRIVERS = ['data-api', 'drizzle', 'kysely', 'mysql2', 'pg', 'prisma', 'sql']
 
-/** Returns the README, the ten pages and the page on other libraries. */
+/** Returns the README, the pages under "Start here" and the other pages with complete TypeScript examples. */
 export function compiledPages(): readonly string[] {
-  const tenPages = [...readFileSync('docs/README.md', 'utf8').matchAll(/^\d+\. \[.*?\]\((.*?)\)/gm)]
-  return ['README.md', ...tenPages.map(([, page]) => `docs/${page}`), 'docs/guide/other-libraries.md']
+  const firstPages = [...readFileSync('docs/README.md', 'utf8').matchAll(/^\d+\. \[.*?\]\((.*?)\)/gm)]
+  return ['README.md', ...firstPages.map(([, page]) => `docs/${page}`), ...OTHER_PAGES]
 }
 
 /** Writes a module for each block, named after its page and line, and returns how many there are. */
