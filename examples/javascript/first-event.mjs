@@ -12,7 +12,8 @@ const database = createDataApiDatabase({
 })
 const outbox = createOutbox()
 
-await database.transaction((tx) => outbox.write(tx, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }]))
+const order = { orderId: 42, sku: 'book', quantity: 2 }
+await database.transaction((tx) => outbox.write(tx, [{ eventType: 'OrderPlaced', payload: order }]))
 
 // This queue receives every event on the local event bus.
 const QueueUrl = `${process.env.AWS_ENDPOINT_URL}/000000000000/bus-target`

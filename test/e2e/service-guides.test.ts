@@ -1,7 +1,5 @@
 // Follows the guides' advice about headers, database users and tests on the local stack.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { compileFunction } from 'node:vm'
-import { transformSync } from 'esbuild'
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import {
   createDataApiDatabase,
@@ -13,9 +11,10 @@ import {
 } from '../../src/client/drivers/data-api.js'
 import { startLocalStack } from '../../src/local/index.js'
 import { blocksBelow } from '../support/commands/manual-steps.js'
+import { runExample } from '../support/manual/run-example.js'
 
 const destinations = { standard: { type: 'sqs', create: {} }, raw: { type: 'sqs', create: {}, format: 'raw' } } as const
-const routes = [{ eventType: 'OrderCreated', to: ['standard', 'raw'] }]
+const routes = [{ eventType: 'OrderPlaced', to: ['standard', 'raw'] }]
 const stack = await startLocalStack({ config: { destinations, routes }, port: 0, relays: 0 })
 afterAll(() => stack.stop())
 
@@ -40,22 +39,15 @@ async function reset(): Promise<void> {
 }
 afterEach(reset)
 
-/** Runs a code block with the specified variables, and returns its export. */
-function runExample(example: string, scope: Record<string, unknown>): Promise<unknown> {
-  const body = example.replace(/^import .*/, '').replace(/^export const \w+ =/m, 'return')
-  const { code } = transformSync(`(async () => { ${body} })()`, { loader: 'ts' })
-  const run = compileFunction(`return ${code}`, Object.keys(scope)) as (...values: unknown[]) => Promise<unknown>
-  return run(...Object.values(scope))
-}
-
 test.each([
   ['standard', 'acme'],
   ['raw', undefined],
 ])("in the defaultHeaders example, a %s destination's handler sees the tenant as %s", async (destination, tenant) => {
-  const [example] = blocksBelow('docs/guide/write-events.md', '## Add headers to every event', 'ts')
+  const [example] = blocksBelow('docs/guide/write-events.md', '### Add headers to every event', 'ts')
   const inbox = createInbox({ consumer: destination, database })
   const log = vi.fn()
-  const scope = { AsyncLocalStorage, createOutbox, sqsHandler, database, inbox, console: { log } }
+  const order = { orderId: crypto.randomUUID(), sku: 'book', quantity: 2 }
+  const scope = { AsyncLocalStorage, createOutbox, sqsHandler, database, inbox, order, console: { log } }
 
   const handler = (await runExample(example!, scope)) as SqsHandler
   await stack.invoke('relay')
@@ -75,7 +67,7 @@ test("the ALTER ROLE example increases a local user's idle timeout", async () =>
 })
 
 test("the documented reset lets a test reuse an undelivered event's keys", async () => {
-  const event = { eventType: 'OrderCreated', orderingKey: 'order-42', idempotencyKey: 'OrderCreated:42' }
+  const event = { eventType: 'OrderPlaced', orderingKey: 'order-42', idempotencyKey: 'OrderPlaced:42' }
   const write = (payload: object) => database.transaction((tx) => createOutbox().write(tx, [{ ...event, payload }]))
   await write({ test: 1 })
 

@@ -57,7 +57,7 @@ it.each([
 
     const relay = node(bin, ...extractFromGuide(/^npx --no-install \S+ (run .+)/m).split(' '), '--port', '0')
     await sql.query(extractFromGuide(/```sql([^`]+)/))
-    await expect.poll(() => receiver.out, pollOptions).toContain('"data":{"orderId": 42}')
+    await expect.poll(() => receiver.out, pollOptions).toContain('"data":{"orderId": 42, "sku": "book", "quantity": 2}')
 
     relay.child.kill('SIGINT')
     expect(await relay.ended).toEqual([0, null])

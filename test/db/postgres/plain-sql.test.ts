@@ -45,8 +45,8 @@ describe('a service that writes plain SQL', () => {
     await service.query(minimalInsert)
     const [row] = await database.query('SELECT * FROM outbox.events')
     expect(row).toMatchObject({
-      event_type: 'OrderCreated',
-      payload: '{"orderId": 42}',
+      event_type: 'OrderPlaced',
+      payload: '{"orderId": 42, "sku": "book", "quantity": 2}',
       event_version: 1,
       ordering_key: null,
     })

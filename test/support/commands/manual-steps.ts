@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 
 /** Returns the code blocks in the specified language from a section of the manual. */
 export function blocksBelow(document: string, heading: string, language: string): readonly string[] {
-  const [section = ''] = (readFileSync(document, 'utf8').split(`\n${heading}\n`)[1] ?? '').split(/^##+ /m)
+  const [section = ''] = (`\n${readFileSync(document, 'utf8')}`.split(`\n${heading}\n`)[1] ?? '').split(/^##+ /m)
   const blocks = [...section.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, 'gm'))].map(
     ([, code = '']) => code,
   )

@@ -1,0 +1,152 @@
+// Joins the code from the deploy, write and consume guides, as a reader who pastes them into one app would.
+import { randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { SQS } from '@aws-sdk/client-sqs'
+import { Duration, Stack } from 'aws-cdk-lib'
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
+import { Vpc } from 'aws-cdk-lib/aws-ec2'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import * as rds from 'aws-cdk-lib/aws-rds'
+import { afterAll, expect, test, vi } from 'vitest'
+import * as z from 'zod'
+import * as constructs from '../../lib/index.js'
+import * as library from '../../src/client/drivers/data-api.js'
+import { compilePattern } from '../../src/local/eventbridge/pattern.js'
+import { startLocalStack } from '../../src/local/index.js'
+import { blocksBelow } from '../support/commands/manual-steps.js'
+import { createApp } from '../support/deployment/cdk-app.js'
+import { runExample } from '../support/manual/run-example.js'
+
+const DEPLOY = 'docs/guide/deploy.md'
+const WRITE = 'docs/guide/write-events.md'
+const CONSUME = 'docs/guide/consume-once.md'
+const USER_HEADING = '## Create a database user for your service'
+
+const getCode = (page: string, heading: string, language = 'ts') => blocksBelow(page, heading, language)[0]!
+
+/** Replaces `NodejsFunction`, which would bundle a file that the guide doesn't provide. */
+class InlineFunction extends LambdaFunction {
+  constructor(scope: Stack, id: string, { timeout }: { timeout: Duration }) {
+    super(scope, id, { timeout, runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code: Code.fromInline('0') })
+  }
+}
+
+// Build one stack from the three guides, and record the props that the local stack has to repeat.
+const assembly = mkdtempSync(path.join(tmpdir(), 'outbox-first-pages-'))
+afterAll(() => rmSync(assembly, { recursive: true, force: true }))
+const shop = new Stack(createApp(assembly), 'Shop')
+const OutboxRelay = vi.fn(function (scope: Stack, id: string, props: constructs.OutboxRelayProps) {
+  return new constructs.OutboxRelay(scope, id, props)
+})
+const DataApiUser = vi.fn(function (scope: Stack, id: string, props: constructs.DataApiUserProps) {
+  return new constructs.DataApiUser(scope, id, props)
+})
+const stackCode = [
+  getCode(DEPLOY, '## Add the construct to your CDK app'),
+  getCode(WRITE, USER_HEADING),
+  getCode(CONSUME, '## Connect the queue'),
+]
+await runExample(stackCode.join('\n').replaceAll('(this,', '(shop,'), {
+  ...constructs,
+  OutboxRelay,
+  DataApiUser,
+  Duration,
+  EventBus,
+  Runtime,
+  NodejsFunction: InlineFunction,
+  shop,
+  stockFunction: new InlineFunction(shop, 'Stock', { timeout: Duration.seconds(30) }),
+  cluster: new rds.DatabaseCluster(shop, 'Database', {
+    engine: rds.DatabaseClusterEngine.auroraPostgres({ version: rds.AuroraPostgresEngineVersion.VER_16_8 }),
+    writer: rds.ClusterInstance.serverlessV2('Writer'),
+    vpc: new Vpc(shop, 'Vpc'),
+    defaultDatabaseName: 'shop',
+    enableDataApi: true,
+  }),
+})
+const { source, routes } = OutboxRelay.mock.calls[0]![2]
+const [ordersUser, stockUser] = DataApiUser.mock.calls.map(([, , { role, inbox }]) => ({ role, inbox }))
+const [rule] = Object.values(Template.fromStack(shop).findResources('AWS::Events::Rule'))
+const { EventPattern } = rule!['Properties'] as { EventPattern: unknown }
+const matchesRule = compilePattern(JSON.stringify(EventPattern))
+
+const config = { source, routes, destinations: { bus: { type: 'eventbridge', create: {} } } } as const
+const stack = await startLocalStack({ config, port: 0, relays: 0, inbox: 'off' })
+afterAll(() => stack.stop())
+vi.stubEnv('AWS_PROFILE', undefined)
+for (const [name, value] of Object.entries(stack.environment)) {
+  vi.stubEnv(name, value)
+}
+afterAll(() => vi.unstubAllEnvs())
+
+const owner = library.createDataApiDatabase()
+const execute = (sql: string) => owner.execute({ sql, repeatable: true })
+const ordersSecret = await stack.createUser(ordersUser!)
+const stockSecret = await stack.createUser(stockUser!)
+
+// The tables come from the tutorial, and the grants come from the guides.
+const migrationsFile = path.resolve('examples/serverless/src/migration/migrations.ts')
+const { migrations } = (await import(migrationsFile)) as { migrations: Record<string, string[]> }
+const tables = Object.values(migrations)
+  .flat()
+  .filter((sql) => /^(CREATE TABLE|INSERT)/.test(sql))
+const grants = getCode(WRITE, USER_HEADING, 'sql') + getCode(CONSUME, '## Connect the queue', 'sql')
+for (const sql of [...tables, ...grants.trim().split('\n')]) {
+  await execute(sql)
+}
+
+/** Runs a service's code as the database user in `secretArn`. */
+function runAs(secretArn: string, code: string): Promise<unknown> {
+  vi.stubEnv('OUTBOX_SECRET_ARN', secretArn)
+  return runExample(code, { ...library, randomUUID, SQS, z })
+}
+
+/** Runs the relay, and returns the messages that the consumer's rule would send to its queue. */
+async function deliver() {
+  await stack.invoke('relay')
+  const { Records } = await stack.receive('bus')
+  return { Records: Records.filter(({ body }) => matchesRule(JSON.parse(body))) }
+}
+
+const firstWrite = getCode(WRITE, '# Write events')
+const [defineEvent, writeTyped] = getCode(WRITE, '## Typed events').replace('export ', '').split('\nawait ')
+const [, firstInsert] = /--sql (".*")/.exec(getCode(DEPLOY, '## Send the first event', 'sh'))!
+const writers = {
+  "the README's service": getCode('README.md', '## Write an event'),
+  "the deploy guide's INSERT": `await createDataApiDatabase().transaction((tx) => tx.execute(${firstInsert}))`,
+  "the write guide's service": firstWrite,
+  "the write guide's typed event": defineEvent! + firstWrite.replace(/outbox\.write\(.*/, writeTyped!),
+}
+
+const firstHandler = getCode(CONSUME, '## Write the handler')
+const handlers = {
+  'first handler': firstHandler,
+  'handler for failures': firstHandler.split('export const')[0]! + getCode(CONSUME, '## Handle failures'),
+}
+
+test("the guides' stack has no warnings", () => {
+  expect(Annotations.fromStack(shop).findWarning('*', Match.anyValue())).toEqual([])
+})
+
+test.each([
+  ["the README's service", 'first handler'],
+  ["the deploy guide's INSERT", 'first handler'],
+  ["the write guide's service", 'first handler'],
+  ["the write guide's typed event", 'first handler'],
+  ["the write guide's service", 'handler for failures'],
+] as const)("an order from %s changes the stock once through the consume guide's %s", async (writer, consumer) => {
+  await execute('UPDATE stock SET available = 100')
+  const handler = (await runAs(stockSecret, handlers[consumer])) as library.SqsHandler
+
+  await runAs(ordersSecret, writers[writer])
+  const batch = await deliver()
+
+  expect(batch.Records).toHaveLength(1)
+  expect(await handler(batch)).toEqual({ batchItemFailures: [] })
+  expect(await handler(batch)).toEqual({ batchItemFailures: [] })
+  // Each example orders two books.
+  expect((await execute('SELECT available FROM stock')).rows).toEqual([{ available: 98 }])
+})
