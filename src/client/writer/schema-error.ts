@@ -7,8 +7,11 @@ import { FIELD_NAME } from './undeclared-fields.js'
 const VALUE_DESCRIPTION = /\(was |\(SyntaxError|\b(?:but|received|actual)\b/i
 /** Shorter text isn't searched for because it occurs in messages by chance. */
 const MIN_QUOTED_LENGTH = 4
-/** Only the start of a value is searched for because validators shorten long values. */
-const MAX_QUOTED_LENGTH = 8
+/** Longer text counts even without quotes. ArkType doesn't quote a key that is too long to be a field name. */
+const MAX_COINCIDENCE_LENGTH = 40
+/** How much of a shortened value must precede the ellipsis. */
+const PREFIX_LENGTH = 8
+const QUOTES = ['"', "'", '`']
 
 /** Creates the error for a payload that fails validation. Only `field` has the exact path. */
 export function createSchemaError(type: string, payload: unknown, issue: StandardSchemaV1.Issue): InvalidEventError {
@@ -37,21 +40,44 @@ function maskKeys(message: string, keys: readonly PropertyKey[]): string {
 }
 
 /** Returns the part of a message that says what was expected, unless that part quotes the value. */
-function findReason(message: string, value: unknown): string | undefined {
+function findReason(fullMessage: string, value: unknown): string | undefined {
+  const message = removeListedValue(fullMessage)
   const [expectation = ''] = message.split(VALUE_DESCRIPTION, 1)
 
   // A quotation can start in the expectation and end after it, if the value contains a word such as "but".
-  const isQuoted = (spelling: string): boolean => {
-    const start = spelling.slice(0, MAX_QUOTED_LENGTH)
-    return message.slice(0, expectation.length + start.length - 1).includes(start)
-  }
+  const isQuoted = (spelling: string): boolean =>
+    findQuotations(message, spelling).some((index) => index >= 0 && index < expectation.length)
   return listData(value).flatMap(listSpellings).some(isQuoted) ? undefined : expectation.trimEnd().replace(/[,:;]$/, '')
+}
+
+/** ArkType introduces multiple problems with `card ("4111") must be...`. That value might have been transformed. */
+function removeListedValue(message: string): string {
+  const start = message.search(/\((?!was )/)
+  const end = message.lastIndexOf(') must be...')
+  return start >= 0 && start < end ? message.slice(0, start) + message.slice(end + ') '.length) : message
+}
+
+/** Returns the position of each kind of quotation, or -1. Other matches are usually part of the expectation. */
+function findQuotations(message: string, text: string): number[] {
+  const quotations = QUOTES.map((quote) => quote + text + quote)
+  if (text.length > MAX_COINCIDENCE_LENGTH) {
+    quotations.push(text)
+  }
+
+  // Validators shorten long values.
+  for (const part of message.split(/\.{3}|…/).slice(0, -1)) {
+    const start = part.indexOf(text.slice(0, PREFIX_LENGTH))
+    if (start >= 0 && text.startsWith(part.slice(start))) {
+      quotations.push(part.slice(start))
+    }
+  }
+  return quotations.map((quotation) => message.indexOf(quotation))
 }
 
 /** Ignores the values in an object because a schema's own message can mention them, as in "status must be paid". */
 function listData(value: unknown): string[] {
   if (typeof value === 'string' || typeof value === 'number') {
-    return [String(value).trim()]
+    return [String(value), String(value).trim()]
   }
 
   const dataKeys: string[] = []

@@ -95,6 +95,13 @@ describe('the error for an invalid payload', () => {
       }),
     },
   }
+  const quoteAs = (message: string) => z.object({ card: z.string().refine(() => false, message) })
+  const twoProblems = type({ card: 'string' }).narrow((_, context) => {
+    context.mustBe('paid')
+    return context.mustBe('signed')
+  })
+  const lowercasedCard = type({ card: type('string.lower').to('string.digits == 16') })
+  const longKey = 'jane'.repeat(11)
   const shares = { shares: { 'jane@example.com': '12.50' } }
   const arkShares = type({ shares: { '[string]': 'number' } })
 
@@ -109,6 +116,17 @@ describe('the error for an invalid payload', () => {
     ],
     ['a validator that quotes the value', quotingSchema, { card: 'jane 4111' }, 'payload.card'],
     ['a quoted value that contains "but"', quotingSchema, { card: 'jane but 4111' }, 'payload.card'],
+    ['a value in single quotes', quoteAs("'jane 4111' is unknown"), { card: ' jane 4111' }, 'payload.card'],
+    ['a value shortened with dots', quoteAs('"jane 4111..." is unknown'), { card: 'jane 4111 1111' }, 'payload.card'],
+    ['a value shortened with an ellipsis', quoteAs('jane 4111… is unknown'), { card: 'jane 4111 11' }, 'payload.card'],
+    ['two problems in an ArkType object', twoProblems, { card: '1) must be... jane' }, 'payload'],
+    ['two ArkType rules after a transformation', lowercasedCard, { card: 'JANE 4111' }, 'payload.card'],
+    [
+      'a long key that ArkType prints unquoted',
+      arkShares.or({ total: 'number' }),
+      { shares: { [longKey]: '1' } },
+      'payload',
+    ],
     ['a Zod record', z.object({ shares: z.record(z.string(), z.number()) }), shares, 'payload.shares.*'],
     ['a strict Zod object', z.object({ shares: z.strictObject({}) }), shares, 'payload.shares'],
     ['a Valibot record', v.object({ shares: v.record(v.string(), v.number()) }), shares, 'payload.shares.*'],
@@ -122,12 +140,34 @@ describe('the error for an invalid payload', () => {
     expect(printError(error)).not.toContain('jane')
   })
 
+  it('omits only the received value for a similar Valibot option', () => {
+    const { message } = reject(v.array(v.picklist(['payment_pending'])), ['payment_refunded'])
+
+    expect(message).toBe('payload[0] of Paid is invalid: Invalid type: Expected "payment_pending"')
+  })
+
   it("has a record's exact key in field", () => {
     expect(reject(arkShares, shares)).toHaveProperty('field', 'payload.shares.jane@example.com')
   })
 
   it.each([
     ['a masked key', arkShares, shares, 'must be a number'],
+    [
+      'a similar Zod option',
+      z.array(z.enum(['payment_pending', 'payment_failed'])),
+      ['payment_refunded'],
+      '"payment_failed"',
+    ],
+    ['the start of an option', z.array(z.enum(['cancelled', 'paid'])), ['cancel'], '"cancelled"'],
+    ['a value at an exclusive limit', z.number().lt(1000), 1000, '<1000'],
+    [
+      'another URL',
+      z.array(z.string().startsWith('https://shop.example.com/')),
+      ['https://other.test/'],
+      'https://shop.',
+    ],
+    ['a word of the message', quoteAs('a refund needs a paid order'), { card: 'refund' }, 'a refund needs a paid'],
+    ['two problems in an ArkType object', twoProblems, { card: '4111' }, 'invalid: must be...\n  ◦ paid\n  ◦ signed'],
     ['a short key', z.record(z.string(), z.number().max(100)), { 1: 200 }, '<=100'],
     ['a long array', z.array(z.number()).max(1000), Array.from({ length: 2000 }, () => 1), '<=1000 items'],
     [
