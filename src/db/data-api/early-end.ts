@@ -3,7 +3,7 @@
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions } from '../../core/ports/index.js'
 import type { Connection } from './connection.js'
-import { findTransactionControl, type TransactionControl } from './statement-kind.js'
+import { affectsOnlySession, findTransactionControl, type TransactionControl } from './statement-kind.js'
 
 /** A call to `commit` that failed after it was sent, so it might have taken effect. */
 interface FailedCommit {
@@ -18,7 +18,8 @@ export class EarlyEndTracker {
 
   readonly #connection: Connection
   #end: 'none' | 'only-on-mysql' | 'on-any-engine' = 'none'
-  #lastCall: 'none' | 'commit' | 'other' = 'none'
+  #wasLastCallCommit = false
+  #mightHaveWork = false
   #hasChanges = false
   #hadChangesAtBegin = false
 
@@ -42,7 +43,7 @@ export class EarlyEndTracker {
 
     this.#hadChangesAtBegin ||= control === 'begin' && this.#hasChanges
     this.#hasChanges ||= hasChangedRows
-    this.#noteStatement(control)
+    this.#noteStatement(sql, control)
     return undefined
   }
 
@@ -51,13 +52,13 @@ export class EarlyEndTracker {
     const control = findTransactionControl(sql)
     const wasCommitRejected = control === 'commit' && (kind === 'rolled-back' || kind === 'permanent')
     if (control !== 'rollback' && !wasCommitRejected) {
-      this.#noteStatement(control)
+      this.#noteStatement(sql, control)
     }
   }
 
   noteConfirmedCommit(): void {
     this.#end = 'on-any-engine'
-    this.#lastCall = 'commit'
+    this.#wasLastCallCommit = true
   }
 
   /** Returns whether a statement or a commit ended the transaction. When unsure, returns true to disable retries. */
@@ -67,18 +68,19 @@ export class EarlyEndTracker {
 
   /** Returns whether statements followed an early end, so that finding an earlier row doesn't prove their commit. */
   async hasLaterWork(): Promise<boolean> {
-    return this.#lastCall !== 'commit' && (await this.hasEnded())
+    return !this.#wasLastCallCommit && (await this.hasEnded())
   }
 
-  #noteStatement(control: TransactionControl | undefined): void {
-    // As the first statement, MySQL's BEGIN has nothing to commit and starts an equivalent transaction.
-    const commitsOnMysql = control === 'mysql-commit' || (control === 'begin' && this.#lastCall !== 'none')
+  #noteStatement(sql: string, control: TransactionControl | undefined): void {
+    // Before any work, MySQL's BEGIN has nothing to commit and starts an equivalent transaction.
+    const commitsOnMysql = control === 'mysql-commit' || (control === 'begin' && this.#mightHaveWork)
     if (control === 'commit' || control === 'rollback') {
       this.#end = 'on-any-engine'
     } else if (commitsOnMysql && this.#end === 'none') {
       this.#end = 'only-on-mysql'
     }
-    this.#lastCall = control === 'commit' ? 'commit' : 'other'
+    this.#wasLastCallCommit = control === 'commit'
+    this.#mightHaveWork ||= control !== 'begin' && !affectsOnlySession(sql)
 
     // Don't query the version just for a warning. It's known once the client has written an event or an inbox record.
     if (this.#end === 'on-any-engine' || (this.#end === 'only-on-mysql' && this.#connection.isKnownToBeMysql())) {

@@ -1,0 +1,28 @@
+import { expect, it, vi } from 'vitest'
+import { EarlyEndTracker } from '../../../src/db/data-api/early-end.js'
+
+const SET_ISOLATION = 'SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE'
+
+it.each([
+  [[SET_ISOLATION], false],
+  [['/* helper */ set names utf8mb4;', 'SET @tenant = :tenant', 'SET @@innodb_lock_wait_timeout = 5'], false],
+  [['SHOW WARNINGS', 'USE shop', 'BEGIN'], false],
+  [['UPDATE stock SET reserved = 1', SET_ISOLATION], true],
+  [[SET_ISOLATION, 'BEGIN', 'UPDATE stock SET reserved = 1'], true],
+  [['SET @id = save_order()'], true],
+  [['SET @id = 1; DELETE FROM orders'], true],
+  [["SET PASSWORD = 'new'"], true],
+  [['SET DEFAULT ROLE ALL TO app'], true],
+  [['SELECT * FROM orders'], true],
+])("after %j, whether MySQL's START TRANSACTION is an early end is %s", async (statements, isEarlyEnd) => {
+  const onProblem = vi.fn()
+  const connection = { onProblem, isKnownToBeMysql: () => true, serverVersion: () => Promise.resolve('8.0.39') }
+  const tracker = new EarlyEndTracker(connection as never)
+
+  for (const sql of [...statements, 'START TRANSACTION']) {
+    await tracker.noteSuccess(sql, false)
+  }
+
+  expect(await tracker.hasEnded()).toBe(isEarlyEnd)
+  expect(onProblem).toHaveBeenCalledTimes(isEarlyEnd ? 1 : 0)
+})
