@@ -9,6 +9,7 @@ import { normalizeHeaderName } from './validate-event.js'
 const CREDENTIAL_NAME = /^((proxy)?authorization|(set)?cookie|x?apikey|xauthtoken|xamzsecuritytoken)$/
 /** A CloudEvent truncates header names to this length. */
 const MAX_NAME_LENGTH = 20
+const MAX_QUOTED_LENGTH = 64
 
 /** Warns about headers that contain credentials or arrive under the same name. */
 export function warnAboutHeaders(rows: readonly NewEventRow[]): void {
@@ -20,7 +21,7 @@ export function warnAboutHeaders(rows: readonly NewEventRow[]): void {
 }
 
 function warnAboutNames(headers: object | null): void {
-  const valueByName = new Map<string, unknown>()
+  const firstByName = new Map<string, { rawName: string; value: unknown }>()
 
   for (const [rawName, value] of Object.entries(headers ?? {})) {
     // A name without letters or digits isn't published.
@@ -30,15 +31,26 @@ function warnAboutNames(headers: object | null): void {
 
     const name = normalizeHeaderName(rawName).slice(0, MAX_NAME_LENGTH)
     if (CREDENTIAL_NAME.test(name)) {
-      warnOncePerType('CredentialHeaderWarning', `The ${name} header is stored with the event and published`)
+      warnOncePerType(
+        'CredentialHeaderWarning',
+        `The ${quoteName(rawName)} header is stored with the event and published`,
+      )
     }
 
-    if (!valueByName.has(name)) {
-      valueByName.set(name, value)
-    } else if (valueByName.get(name) !== value) {
-      warnOncePerType('HeaderCollisionWarning', `Two headers are named ${name} in a CloudEvent, which keeps the first`)
+    const first = firstByName.get(name)
+    if (first === undefined) {
+      firstByName.set(name, { rawName, value })
+    } else if (first.value !== value) {
+      const names = `${quoteName(first.rawName)} and ${quoteName(rawName)}`
+      warnOncePerType('HeaderCollisionWarning', `Headers ${names} share a name in a CloudEvent, which keeps the first`)
     }
   }
+}
+
+/** Callers choose the names of forwarded headers, so a name must not be able to forge or flood log lines. */
+function quoteName(name: string): string {
+  const shortName = name.length > MAX_QUOTED_LENGTH ? `${name.slice(0, MAX_QUOTED_LENGTH)}...` : name
+  return JSON.stringify(shortName.replaceAll(/[^ -~]/g, '?'))
 }
 
 /** Doesn't warn once per name because callers choose the names of forwarded headers. */

@@ -4,6 +4,7 @@ import { processWide } from './process-wide.js'
 const MESSAGES = {
   'early-end':
     'Your code ended a transaction early, so its changes no longer commit or roll back together. ' +
+    'If a handler commits and then fails, its event counts as handled. ' +
     "Don't commit or roll back inside a handler or a transaction callback. " +
     'On MySQL, BEGIN, TRUNCATE, LOCK TABLES and DDL also commit',
   'begin-outside-transaction':

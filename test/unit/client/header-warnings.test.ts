@@ -30,11 +30,17 @@ describe.each([
   ['defaultHeaders', (headers: Headers) => write({}, headers)],
 ])('%s', (_, writeHeaders) => {
   it.each([
-    [CREDENTIAL, 'authorization', { Authorization: 'secret' }],
-    [CREDENTIAL, 'cookie', { cookie: 'secret' }],
-    [CREDENTIAL, 'xapikey', { 'X-Api-Key': 'secret' }],
-    [COLLISION, 'tenantid', { 'tenant-id': 'secret 1', tenantId: 'secret 2' }],
-    [COLLISION, 'xcustomerpreferences', { 'x-customer-preferences-a': 'secret', 'x-customer-preferences-b': '2' }],
+    [CREDENTIAL, '"Authorization"', { Authorization: 'secret' }],
+    [CREDENTIAL, '"cookie"', { cookie: 'secret' }],
+    [CREDENTIAL, '"X-Api-Key"', { 'X-Api-Key': 'secret' }],
+    [COLLISION, '"tenant-id" and "tenantId"', { 'tenant-id': 'secret 1', tenantId: 'secret 2' }],
+    [
+      COLLISION,
+      '"x-customer-preferences-b"',
+      { 'x-customer-preferences-a': 'secret', 'x-customer-preferences-b': '2' },
+    ],
+    [CREDENTIAL, String.raw`"cookie\"??"`, { 'cookie"\n\u2028': 'secret' }],
+    [CREDENTIAL, `"cookie${'-'.repeat(58)}..."`, { [`cookie${'-'.repeat(100)}`]: 'secret' }],
   ])('cause a %s for %s without its value, and are stored unchanged', async (type, name, headers) => {
     expect(await writeHeaders(headers)).toEqual(headers)
 
