@@ -2,7 +2,7 @@
 import type { ReceivedEvent } from '../../core/model/received-event.js'
 import { LOGS_WHOLE_ERRORS, formatErrorWithoutValues } from './failure-text.js'
 import { toFields } from './message-content.js'
-import { fromSqs, type SqsRecord } from './sqs-record.js'
+import { fromSqs, getAttempt, type SqsRecord } from './sqs-record.js'
 
 /** A message that failed and will be redelivered. */
 export interface FailedMessage {
@@ -20,13 +20,19 @@ export interface FailedMessage {
 
 /** Hides `attempt` and `event` from callbacks that log or compare the whole object. */
 export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedMessage {
-  const { messageId, attributes } = toFields(record)
-  const attempt = Number(toFields(attributes)['ApproximateReceiveCount']) || undefined
-  return Object.defineProperties(
-    { messageId: String(messageId), eventId: event?.id, eventType: event?.type },
-    // Use a getter because the console's `%o` format also prints values that aren't enumerable.
-    { attempt: { value: attempt }, event: { get: () => event } },
-  )
+  const attempt = getAttempt(record) || undefined
+  const message = { messageId: record.messageId, eventId: event?.id, eventType: event?.type }
+
+  for (const [key, hiddenValue] of Object.entries({ attempt, event })) {
+    Object.defineProperty(message, key, {
+      configurable: true,
+      // Use a getter because the console's `%o` format also prints values that aren't enumerable.
+      get: () => hiddenValue,
+      // A callback might add its own log field with this name.
+      set: (value: unknown) => Object.defineProperty(message, key, { value, enumerable: true, writable: true }),
+    })
+  }
+  return message
 }
 
 /** Logs what failed and where. Omits any text that may quote the payload, except under the local consumer. */
@@ -58,15 +64,14 @@ export function logUntried(record: SqsRecord): void {
 }
 
 function formatSummary({ messageId, attempt, event }: FailedMessage, verb: 'handled' | 'tried'): string {
-  const details: string[] = []
-  if (attempt !== undefined) {
-    details.push(`attempt ${attempt}`)
-  }
-  if (typeof event?.subject === 'string') {
-    details.push(`aggregate ${JSON.stringify(event.subject)}`)
-  }
+  const details = [
+    attempt && `attempt ${attempt}`,
+    typeof event?.subject === 'string' && `aggregate ${JSON.stringify(event.subject)}`,
+  ]
+    .filter(Boolean)
+    .join(', ')
 
   const name = event === undefined ? `Message ${messageId}` : `Event ${event.id} (${event.type})`
-  const suffix = details.length === 0 ? '' : ` (${details.join(', ')})`
+  const suffix = details && ` (${details})`
   return `${name} was not ${verb} and will be redelivered${suffix}:`
 }

@@ -1,6 +1,6 @@
 // Decides when a failed message should return to its queue.
 import { toFields } from './message-content.js'
-import type { SqsRecord } from './sqs-record.js'
+import { getAttempt, type SqsRecord } from './sqs-record.js'
 
 const QUICK_RETRY_SECONDS = [2, 10, 30]
 /** At most one in four retries is quick, which limits the retry time that's lost if it can't be made up later. */
@@ -23,7 +23,7 @@ export interface Failure {
 /** Returns the delay for a message that can never succeed, or undefined to keep the queue's visibility timeout. */
 export function choosePermanentDelaySeconds({ maxAttempts }: RetryPolicy, record: SqsRecord): 0 | undefined {
   // Without a working dead-letter queue, a delay of 0 would loop until the message expires.
-  const attempt = Number(record.attributes?.ApproximateReceiveCount)
+  const attempt = getAttempt(record)
   return maxAttempts !== Infinity && attempt <= maxAttempts ? 0 : undefined
 }
 
@@ -33,7 +33,7 @@ export function chooseRetryDelaySeconds(
   { record, error }: Failure,
   batchStartMs: number,
 ): number | undefined {
-  const attempt = Number(record.attributes?.ApproximateReceiveCount)
+  const attempt = getAttempt(record)
 
   // Make up for the quick retries so that the last attempt is no earlier than it would have been without them.
   if (attempt === maxAttempts - 1) {

@@ -91,8 +91,8 @@ export const mutantsOfConsumerRetries: readonly Mutant[] = [
     name: 'show-the-event-to-loggers',
     breaks: 'an onFailure callback that logs its argument logs the payload',
     file: 'src/client/inbox/sqs-failure.ts',
-    find: '{ get: () => event }',
-    replace: '{ value: event, enumerable: true }',
+    find: 'get: () => hiddenValue,',
+    replace: 'get: () => hiddenValue, enumerable: true,',
     killers: [unitTest('but hides them from loggers')],
   },
 ]

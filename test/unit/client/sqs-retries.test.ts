@@ -326,4 +326,24 @@ describe('a failure report', () => {
     expect(message).toStrictEqual({ messageId: 'a', eventId: 'a', eventType: 'A' })
     expect(format('%o %O %j', message, message, message, { ...message })).not.toContain('secret')
   })
+
+  it.each(['event', 'attempt'])('lets onFailure assign %s as an ordinary property', async (key) => {
+    const onFailure = vi.fn((_: unknown, message: FailedMessage) => void Object.assign(message, { [key]: 'own' }))
+
+    await setUp(DOWN, {}, { onFailure }).handler([buildRecord('a', { attempt: 2 })])
+
+    const descriptor = Object.getOwnPropertyDescriptor(onFailure.mock.calls[0]![1], key)
+    expect(descriptor).toEqual({ value: 'own', enumerable: true, writable: true, configurable: true })
+  })
+
+  it('logs the event if onFailure replaces it and then rejects', async () => {
+    const onFailure = vi.fn().mockImplementation((_: unknown, message: FailedMessage) => {
+      Object.assign(message, { event: null })
+      return Promise.reject(new Error('own'))
+    })
+
+    await setUp(DOWN, {}, { onFailure }).handler([buildRecord('a', { attempt: 2 })])
+
+    expect(errorLines.join()).toContain('Event a (A) was not handled')
+  })
 })
