@@ -15,13 +15,13 @@ const MAX_QUOTED_LENGTH = 64
 export function warnAboutHeaders(rows: readonly NewEventRow[]): void {
   for (const json of new Set(rows.map((row) => row.headers))) {
     if (json !== undefined) {
-      warnAboutNames(JSON.parse(json) as object | null)
+      warnAboutNames(JSON.parse(json) as Record<string, unknown> | null)
     }
   }
 }
 
-function warnAboutNames(headers: object | null): void {
-  const firstByName = new Map<string, { rawName: string; value: unknown }>()
+function warnAboutNames(headers: Record<string, unknown> | null): void {
+  const firstByName = new Map<string, string>()
 
   for (const [rawName, value] of Object.entries(headers ?? {})) {
     // A name without letters or digits isn't published.
@@ -37,27 +37,25 @@ function warnAboutNames(headers: object | null): void {
       )
     }
 
-    const first = firstByName.get(name)
-    if (first === undefined) {
-      firstByName.set(name, { rawName, value })
-    } else if (first.value !== value) {
-      const names = `${quoteName(first.rawName)} and ${quoteName(rawName)}`
-      warnOncePerType('HeaderCollisionWarning', `Headers ${names} share a name in a CloudEvent, which keeps the first`)
+    const firstName = firstByName.get(name) ?? rawName
+    firstByName.set(name, firstName)
+    if (headers?.[firstName] !== value) {
+      warnOncePerType(
+        'HeaderCollisionWarning',
+        `Headers ${quoteName(firstName)} and ${quoteName(rawName)} collide, so a CloudEvent keeps the first`,
+      )
     }
   }
 }
 
 /** Callers choose the names of forwarded headers, so a name must not be able to forge or flood log lines. */
-function quoteName(name: string): string {
-  const shortName = name.length > MAX_QUOTED_LENGTH ? `${name.slice(0, MAX_QUOTED_LENGTH)}...` : name
-  return JSON.stringify(shortName.replaceAll(/[^ -~]/g, '?'))
-}
+const quoteName = (name: string): string => `"${name.slice(0, MAX_QUOTED_LENGTH).replace(/[^\w .-]/g, '?')}"`
 
 /** Doesn't warn once per name because callers choose the names of forwarded headers. */
 function warnOncePerType(type: string, problem: string): void {
   const emittedTypes = processWide('header-warnings', () => new Set<string>())
   if (!emittedTypes.has(type)) {
     emittedTypes.add(type)
-    emitWarning(`${problem}. Select the headers that you intend to publish by name`, type)
+    emitWarning(`${problem}. Select the headers to publish by name`, type)
   }
 }

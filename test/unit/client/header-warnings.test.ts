@@ -39,8 +39,8 @@ describe.each([
       '"x-customer-preferences-b"',
       { 'x-customer-preferences-a': 'secret', 'x-customer-preferences-b': '2' },
     ],
-    [CREDENTIAL, String.raw`"cookie\"??"`, { 'cookie"\n\u2028': 'secret' }],
-    [CREDENTIAL, `"cookie${'-'.repeat(58)}..."`, { [`cookie${'-'.repeat(100)}`]: 'secret' }],
+    [CREDENTIAL, '"cookie???"', { 'cookie"\n\u2028': 'secret' }],
+    [CREDENTIAL, `"cookie${'-'.repeat(58)}"`, { [`cookie${'-'.repeat(100)}`]: 'secret' }],
   ])('cause a %s for %s without its value, and are stored unchanged', async (type, name, headers) => {
     expect(await writeHeaders(headers)).toEqual(headers)
 
