@@ -20,8 +20,10 @@ export interface FailedMessage {
 
 /** Hides `attempt` and `event` from callbacks that log or compare the whole object. */
 export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedMessage {
-  const attempt = getAttempt(record) || undefined
-  const message = { messageId: record.messageId, eventId: event?.id, eventType: event?.type }
+  // `sqsRecordHandler` doesn't validate its record.
+  const fields = toFields(record)
+  const attempt = getAttempt(fields) || undefined
+  const message = { messageId: String(fields['messageId']), eventId: event?.id, eventType: event?.type }
 
   for (const [key, hiddenValue] of Object.entries({ attempt, event })) {
     Object.defineProperty(message, key, {
@@ -29,7 +31,9 @@ export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | und
       // Use a getter because the console's `%o` format also prints values that aren't enumerable.
       get: () => hiddenValue,
       // A callback might add its own log field with this name.
-      set: (value: unknown) => Object.defineProperty(message, key, { value, enumerable: true, writable: true }),
+      set(value: unknown) {
+        Object.defineProperty(message, key, { value, enumerable: true, writable: true })
+      },
     })
   }
   return message
