@@ -137,7 +137,7 @@ describe('OutboxRelay prop validation without type checking', () => {
     [
       'an unknown alarms property',
       { alarms: { colour: 'red' } },
-      'alarms.colour is not a valid property. Remove it. Valid properties: backlogAge, relayErrors, topic, email, runbookUrl',
+      'alarms.colour is not a valid property. Remove it. Valid properties: backlogAge, consumers, missedAfter, relayErrors, topic, email, runbookUrl',
     ],
     [
       'a number instead of a Duration',

@@ -35,12 +35,12 @@ describe('a migration', () => {
 
   test('creates the same outbox as the schemaSql script, even if the schema name is a reserved word', async () => {
     await api.db.query(schemaSql({ schema: 'shop' }))
-    await migrate(database, within('select')) // This is a reserved word.
+    await migrate(database, within('variadic')) // This reserved word appears in no comment.
 
-    expect(await deliverOne('select')).toEqual(delivered)
+    expect(await deliverOne('variadic')).toEqual(delivered)
     expect(await deliverOne('shop')).toEqual(delivered)
-    expect(await api.db.query(`SELECT count(*)::int AS events FROM "select".events`)).toEqual([{ events: 1 }])
-    expect(await describeSchema('select')).toEqual(await describeSchema('shop'))
+    expect(await api.db.query(`SELECT count(*)::int AS events FROM "variadic".events`)).toEqual([{ events: 1 }])
+    expect(await describeSchema('variadic')).toEqual(await describeSchema('shop'))
   })
 
   test('has nothing to apply after the schemaSql script has run twice', async () => {
