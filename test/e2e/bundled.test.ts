@@ -58,7 +58,9 @@ describe('a bundled and minified service without the optional packages', async (
     >
     expect(Object.keys(classes)).toEqual(expect.arrayContaining(['OutboxError', 'SqlError', 'KeyBusyError']))
     for (const name of Object.keys(classes)) {
-      expect(classes[name]).toEqual([name, expect.any(String), true])
+      // Handlers throw NonRetryableError, so it isn't one of the package's own errors and has no code.
+      const expected = name === 'NonRetryableError' ? [name, null, false] : [name, expect.any(String), true]
+      expect(classes[name]).toEqual(expected)
     }
     for (const name of Object.keys(destinations)) {
       expect(missing[name]).toEqual([
