@@ -71,3 +71,24 @@ test("the console's problem cards format counts with thousands separators", asyn
 
   expect(await card.innerText()).toMatch(/1,200 rejected events[^]*1,200 events are waiting/)
 })
+
+test("the console's problem card for missed events describes the gap and previews its replay", async () => {
+  const types = [{ eventType: 'Missed', sinceMs: 0 }]
+  const declaration = { installation: 'local', afterSeconds: 0, consumers: [{ name: 'stock', types }], removed: [] }
+  await incident.query(`UPDATE outbox.meta SET expected_consumers = '${JSON.stringify(declaration)}';
+    INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('stock', 'an earlier event');
+    INSERT INTO outbox.events (event_type, destination, payload) SELECT 'Missed', 'bus', '{}' FROM generate_series(1, 2);
+    WITH sent AS (DELETE FROM outbox.queue WHERE event_type = 'Missed' RETURNING *)
+    INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, seq, event_type)
+    SELECT event_id, destination, now() - interval '3 hours', 'delivered', 1, seq, event_type FROM sent`)
+  await page.reload()
+
+  const card = await findCard('Consumer "stock" missed 2 events')
+  expect(await card.innerText()).toMatch(
+    /2 Missed events delivered to "bus" between \S+ and \S+,[^]*Risk: without --to/,
+  )
+
+  await card.getByRole('button', { name: 'Replay at bus…' }).click()
+
+  expect(await readPreview()).toContain('Replay 2 events')
+})
