@@ -1,5 +1,5 @@
-// Operators can read an inbox in the outbox's schema regardless of how either was installed. MySQL doesn't need a
-// grant.
+// Operators and the monitor can read an inbox in the outbox's schema regardless of how either was installed. MySQL
+// doesn't need a grant.
 import { afterAll, describe, expect, test } from 'vitest'
 import { readInbox } from '../../../src/store/list/inbox-records.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
@@ -39,8 +39,16 @@ async function listPrivileges(schema: string): Promise<string[]> {
   return rows.map(({ held }) => held).sort()
 }
 const getOperatorRole = (schema: string) => `outbox_operator.${api.database}.${schema}`
+
+/** Each operator role can read both tables, and the matching monitor role can read only the named consumers' table. */
 const buildReadGrants = (...roles: string[]) =>
-  roles.flatMap((role) => [`${role} SELECT inbox`, `${role} SELECT inbox_events`]).sort()
+  roles
+    .flatMap((role) => [
+      `${role} SELECT inbox`,
+      `${role} SELECT inbox_events`,
+      `${role.replace('operator', 'monitor')} SELECT inbox_events`,
+    ])
+    .sort()
 
 describe.each(Object.entries(installers))('installing an inbox using %s', (_, install) => {
   test.each([
@@ -86,7 +94,7 @@ test("the outbox's upgrade script lets operators read an inbox that an earlier r
   const schema = await installed()
   await query(inboxSql({ schema }))
   await query(
-    `REVOKE ALL ON ${schema}.inbox, ${schema}.inbox_events FROM outbox_operator, "${getOperatorRole(schema)}"`,
+    `REVOKE ALL ON ${schema}.inbox, ${schema}.inbox_events FROM outbox_operator, outbox_monitor, "${getOperatorRole(schema)}"`,
   )
   await runAs(undefined, schemaSql({ schema, from: 23 }))
 
