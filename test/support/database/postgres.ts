@@ -20,11 +20,15 @@ export interface FreshDatabase {
 /**
  * Creates an empty database that's dropped after the file's last test. Call this at the top level or in `beforeAll`.
  * `name` is a prefix that helps with debugging. `server` is a superuser's connection string and defaults to the shared
- * server. Roles are shared by all databases on a server.
+ * server. Roles are shared by all databases on a server. `options` is appended to `CREATE DATABASE`.
  */
-export async function freshDatabase(name = 'test', server = inject('postgresUrl')): Promise<FreshDatabase> {
+export async function freshDatabase(
+  name = 'test',
+  server = inject('postgresUrl'),
+  options = '',
+): Promise<FreshDatabase> {
   const database = `${name.toLowerCase().replaceAll(/\W/g, '_')}_${randomUUID().slice(0, 8)}`
-  await runOnNewConnection(server, `CREATE DATABASE ${database}`)
+  await runOnNewConnection(server, `CREATE DATABASE ${database} ${options}`)
 
   const url = (user = 'postgres') => {
     const databaseUrl = new URL(server)

@@ -7,8 +7,12 @@ CREATE PROCEDURE outbox.erase_writer_locks(p_selector JSON, INOUT p_after TEXT, 
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_page_rows INT DEFAULT 100000;
+  -- Treat both sigmas as equal, as mentions() does.
+  DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
+  DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  DECLARE v_wanted VARCHAR(255) DEFAULT REPLACE(LOWER(v_value), c_final_sigma, c_sigma);
   DECLARE v_after INT DEFAULT COALESCE(p_after, -1);
   DECLARE v_last INT;
   DECLARE v_keys, v_taken, v_busy JSON;
@@ -25,7 +29,7 @@ BEGIN
       AND bucket <= COALESCE(v_last, 1024)
       AND is_lock
       AND CASE
-        WHEN LOCATE(LOWER(v_value), LOWER(lock_key)) = 0 THEN FALSE
+        WHEN LOCATE(v_wanted, REPLACE(LOWER(lock_key), c_final_sigma, c_sigma)) = 0 THEN FALSE
         WHEN kind = 'ordering' AND (SELECT 1 FROM events FORCE INDEX (events_key) WHERE ordering_key = lock_key LIMIT 1)
           THEN FALSE
         WHEN kind = 'idempotency' AND (SELECT 1 FROM events FORCE INDEX (events_idempotency_key) WHERE idempotency_key = lock_key)

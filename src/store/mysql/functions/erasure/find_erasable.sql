@@ -17,9 +17,12 @@ BEGIN
   -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
   DECLARE c_backslash CHAR(1) DEFAULT CHAR(92 USING utf8mb4);
+  DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
+  DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  DECLARE v_has_sigma BOOLEAN DEFAULT LOCATE(c_sigma, LOWER(v_value)) > 0 OR LOCATE(c_final_sigma, v_value) > 0;
   -- Search for each spelling (see spellings.sql) separately so that each search can follow the
   -- index order.
   DECLARE v_spellings JSON DEFAULT IF(v_by IN ('aggregateId', 'orderingKey'), spellings(v_value), NULL);
@@ -57,7 +60,8 @@ BEGIN
         LIMIT c_batch_events
       ) page;
 
-      -- Stored functions are slow, so call mentions() only if the text contains a backslash.
+      -- Stored functions are slow, so call mentions() only if the text contains a backslash or the
+      -- value contains a sigma, which has two lowercase forms.
       SELECT JSON_ARRAYAGG(page.id)
       INTO v_found
       FROM (
@@ -72,8 +76,16 @@ BEGIN
           AND id < v_after_id
       ) page
       WHERE
-        IF(LOCATE(c_backslash, page.payload) > 0, mentions(page.payload, v_value), LOCATE(LOWER(v_value), LOWER(page.payload)))
-        OR IF(LOCATE(c_backslash, page.rest) > 0, mentions(page.rest, v_value), LOCATE(LOWER(v_value), LOWER(page.rest)));
+        IF(
+          v_has_sigma OR LOCATE(c_backslash, page.payload) > 0,
+          mentions(page.payload, v_value),
+          LOCATE(LOWER(v_value), LOWER(page.payload))
+        )
+        OR IF(
+          v_has_sigma OR LOCATE(c_backslash, page.rest) > 0,
+          mentions(page.rest, v_value),
+          LOCATE(LOWER(v_value), LOWER(page.rest))
+        );
 
       SET p_ids = COALESCE(JSON_MERGE_PRESERVE(p_ids, v_found), p_ids, v_found);
       SET v_after_id = v_page_end;

@@ -11,24 +11,42 @@ BEGIN
   -- A placeholder for the start of a Unicode escape. JSON text can't contain this control character
   -- unescaped.
   DECLARE c_escape CHAR(1) DEFAULT CHAR(1 USING utf8mb4);
+  -- Sigma has a second lowercase form at the end of a word, so use the ordinary form everywhere.
+  DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
+  DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
+  -- These characters match a lowercase letter, but UPPER() doesn't return them for that letter: the
+  -- final sigma, the titlecase digraphs, the theta symbol, the capital sharp s, the ohm, kelvin and
+  -- angstrom signs, and the dotted capital I.
+  DECLARE c_irregular VARCHAR(11) DEFAULT CONVERT(x'CF82C785C788C78BC7B2CFB4E1BA9EE284A6E284AAE284ABC4B0' USING utf8mb4);
 
+  DECLARE v_wanted TEXT DEFAULT REPLACE(LOWER(p_wanted), c_final_sigma, c_sigma);
   DECLARE v_text LONGTEXT DEFAULT REPLACE(REPLACE(LOWER(p_text), CONCAT(c_backslash, 'u'), c_escape), c_backslash, '');
-  DECLARE v_characters TEXT DEFAULT CONCAT(LOWER(p_wanted), UPPER(p_wanted));
+  DECLARE v_characters TEXT DEFAULT CONCAT(v_wanted, UPPER(p_wanted), UPPER(v_wanted), c_irregular);
   DECLARE v_character VARCHAR(1);
   DECLARE v_hex VARCHAR(8);
 
   WHILE CHAR_LENGTH(v_characters) > 0 AND LOCATE(c_escape, v_text) > 0 DO
     SET v_character = LEFT(v_characters, 1);
-    -- A character outside the Basic Multilingual Plane has eight hex digits and is escaped as a
-    -- surrogate pair.
-    SET v_hex = LOWER(HEX(CONVERT(v_character USING utf16)));
-    SET v_text = REPLACE(
-      v_text,
-      CONCAT(c_escape, IF(LENGTH(v_hex) = 4, v_hex, CONCAT(LEFT(v_hex, 4), c_escape, RIGHT(v_hex, 4)))),
-      LOWER(v_character)
-    );
     SET v_characters = REPLACE(v_characters, v_character, '');
+
+    IF LOCATE(REPLACE(LOWER(v_character), c_final_sigma, c_sigma), v_wanted) > 0 THEN
+      -- A character outside the Basic Multilingual Plane has eight hex digits and is escaped as a
+      -- surrogate pair.
+      SET v_hex = LOWER(HEX(CONVERT(v_character USING utf16)));
+      -- Keep an escape that p_wanted spells out, such as one copied from a payload.
+      IF LOCATE(CONCAT('u', v_hex), v_wanted) = 0 THEN
+        SET v_text = REPLACE(
+          v_text,
+          CONCAT(c_escape, IF(LENGTH(v_hex) = 4, v_hex, CONCAT(LEFT(v_hex, 4), c_escape, RIGHT(v_hex, 4)))),
+          LOWER(v_character)
+        );
+      END IF;
+    END IF;
   END WHILE;
 
-  RETURN (LOCATE(REPLACE(LOWER(p_wanted), c_backslash, ''), REPLACE(v_text, c_escape, 'u')) > 0) IS TRUE;
+  IF LOCATE(c_sigma, v_wanted) > 0 THEN
+    SET v_text = REPLACE(v_text, c_final_sigma, c_sigma);
+  END IF;
+
+  RETURN (LOCATE(REPLACE(v_wanted, c_backslash, ''), REPLACE(v_text, c_escape, 'u')) > 0) IS TRUE;
 END

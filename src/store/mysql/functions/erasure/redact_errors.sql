@@ -16,8 +16,12 @@ BEGIN
   DECLARE c_min_value_chars INT DEFAULT 6;
   -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
+  -- Treat both sigmas as equal, as mentions() does.
+  DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
+  DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  DECLARE v_wanted VARCHAR(255) DEFAULT REPLACE(LOWER(v_value), c_final_sigma, c_sigma);
   DECLARE v_from CHAR(36) DEFAULT COALESCE(p_after, '');
   DECLARE v_to CHAR(36);
   DECLARE v_quoting, v_names JSON;
@@ -38,12 +42,12 @@ BEGIN
       SELECT event_id, ordering_key, last_error AS error
       FROM queue FORCE INDEX (queue_event)
       WHERE event_id BETWEEN v_from AND v_to
-        AND (last_error IS NOT NULL OR LOCATE(LOWER(v_value), LOWER(ordering_key)) > 0)
+        AND (last_error IS NOT NULL OR LOCATE(v_wanted, REPLACE(LOWER(ordering_key), c_final_sigma, c_sigma)) > 0)
       UNION ALL
       SELECT event_id, ordering_key, error
       FROM receipts FORCE INDEX (PRIMARY)
       WHERE event_id BETWEEN v_from AND v_to
-        AND (error IS NOT NULL OR LOCATE(LOWER(v_value), LOWER(ordering_key)) > 0)
+        AND (error IS NOT NULL OR LOCATE(v_wanted, REPLACE(LOWER(ordering_key), c_final_sigma, c_sigma)) > 0)
     ),
     examined AS (
       SELECT DISTINCT
@@ -51,7 +55,7 @@ BEGIN
         -- IF guarantees the evaluation order, so the slow redact() call runs only when necessary.
         CASE
           WHEN IF(
-            LOCATE(LOWER(v_value), LOWER(ordering_key)) > 0
+            LOCATE(v_wanted, REPLACE(LOWER(ordering_key), c_final_sigma, c_sigma)) > 0
               AND 0 = (SELECT COUNT(*) FROM events event FORCE INDEX (PRIMARY) WHERE event.id = page.event_id),
             redact(ordering_key, p_selector) <> ordering_key,
             FALSE
