@@ -5,7 +5,7 @@ import { coversPattern, listRouteDestinations, type Route } from '../../src/core
 import { identifyResource } from '../shared/resource-identity.js'
 import { warn } from '../shared/warnings.js'
 import type { OutboxDestination } from './destination.js'
-import { isLookupPending } from './lookups.js'
+import { isLookupPending } from '../shared/lookups.js'
 import { listOutboxes, type Neighbor } from './neighbors.js'
 
 interface Consumer {

@@ -10,7 +10,7 @@ import {
 import { toEnvironment } from '../../src/config/parse.js'
 import { throwConfigError } from '../../src/config/problem.js'
 import { type Destination, type Destinations, getDestinationKind } from '../../src/destinations/kinds.js'
-import { isDummy } from './lookups.js'
+import { isDummy } from '../shared/lookups.js'
 
 /** An environment variable of a function. */
 export interface Variable {
