@@ -16,6 +16,12 @@ const minVersions: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'aurora-mysql': ['8.0.mysql_aurora.3.07.0'],
 }
 
+/** The outbox can't be installed on older versions, even with a direct connection. 3.05 is based on MySQL 8.0.32. */
+const minOutboxVersions: Readonly<Record<string, string>> = {
+  'aurora-postgresql': '13',
+  'aurora-mysql': '8.0.mysql_aurora.3.05.0',
+}
+
 /**
  * Validates a cluster's engine version and instance classes, if they're known.
  *
@@ -56,7 +62,8 @@ function isBurstable({ dbInstanceClass = '' }: CfnDBInstance): boolean {
 
 function findVersionProblem({ engine, node }: IDatabaseCluster, alternative: string): string | undefined {
   const version = engine?.engineVersion?.fullVersion
-  const supportedVersions = minVersions[engine?.engineType ?? '']
+  const engineType = engine?.engineType ?? ''
+  const supportedVersions = minVersions[engineType]
   // Skip unknown versions. If only a major version is specified, RDS selects a current minor version.
   if (
     version === undefined ||
@@ -70,8 +77,13 @@ function findVersionProblem({ engine, node }: IDatabaseCluster, alternative: str
   const minVersion =
     supportedVersions.find((candidate) => Number.parseInt(candidate) === Number.parseInt(version)) ??
     supportedVersions[0]
-  if (version.localeCompare(minVersion, 'en', { numeric: true }) >= 0) {
+  const isOlderThan = (other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0
+  if (!isOlderThan(minVersion)) {
     return undefined
+  }
+
+  if (isOlderThan(minOutboxVersions[engineType] ?? minVersion)) {
+    return `is ${node.path}, whose engine version ${version} is not supported by Outbox Relay. Use ${minVersion} or later`
   }
   return `is ${node.path}, whose engine version ${version} does not support the Data API. Use ${minVersion} or later, or ${alternative}`
 }

@@ -278,15 +278,26 @@ describe('Data API compatibility', () => {
       { writer: ClusterInstance.provisioned('Writer') },
     ],
     [
-      'Aurora MySQL 3.04.0',
-      '3.04.0 does not support the Data API. Use 8.0.mysql_aurora.3.07.0',
-      { engine: mysql('8.0.mysql_aurora.3.04.0') },
+      'Aurora MySQL 3.05.2',
+      '3.05.2 does not support the Data API. Use 8.0.mysql_aurora.3.07.0 or later, or set connection to "direct"',
+      { engine: mysql('8.0.mysql_aurora.3.05.2') },
     ],
     ['PostgreSQL 13.9', '13.9 does not support the Data API. Use 13.11', { engine: postgres('13.9') }],
-    ['PostgreSQL 12.22', '12.22 does not support the Data API', { engine: postgres('12.22') }],
   ])('synthesis rejects a cluster with %s', (_, message, changes) => {
     const stack = otherStack()
     expect(() => createOutbox(stack, createCluster(stack, changes))).toThrow(message)
+  })
+
+  it.each([
+    ['11.9', postgres, '13.11'],
+    ['12.22', postgres, '13.11'],
+    ['5.7.mysql_aurora.2.12.4', mysql, '8.0.mysql_aurora.3.07.0'],
+    ['8.0.mysql_aurora.3.04.0', mysql, '8.0.mysql_aurora.3.07.0'],
+  ])('synthesis does not suggest a direct connection for version %s', (version, engine, minVersion) => {
+    const stack = otherStack()
+    const create = () => createOutbox(stack, createCluster(stack, { engine: engine(version) }))
+
+    expect(create).toThrow(new RegExp(`${version} is not supported by Outbox Relay. Use ${minVersion} or later$`))
   })
 
   it('synthesis warns about an unsupported reader instance that a failover could promote', () => {
