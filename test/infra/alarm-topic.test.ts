@@ -1,10 +1,19 @@
-import type { Stack } from 'aws-cdk-lib'
+import { CfnParameter, type Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { Alias, Key } from 'aws-cdk-lib/aws-kms'
 import { CfnTopicPolicy, type ITopic, Topic, TopicPolicy } from 'aws-cdk-lib/aws-sns'
+import { StringParameter } from 'aws-cdk-lib/aws-ssm'
 import { describe, expect, it } from 'vitest'
+import { OutboxRelay } from '../../lib/index.js'
 import { resolveAlarmTopic } from '../../lib/monitoring/alarm-topic.js'
-import { exampleTemplate, otherStack, policyStatements, resource, getWarningIds } from './synthesis.js'
+import {
+  buildOutboxProps,
+  exampleTemplate,
+  otherStack,
+  policyStatements,
+  resource,
+  getWarningIds,
+} from './synthesis.js'
 
 describe('the alarm topic', () => {
   it("allows this account's alarms to publish and requires TLS", () => {
@@ -39,6 +48,22 @@ describe('the alarm topic', () => {
         Endpoint: 'on-call@example.com',
       },
     )
+  })
+
+  it.each<[string, (stack: Stack) => string, string[]]>([
+    ['one address', () => "o'neil+on-call@example.com", []],
+    ['a parameter', (stack) => new CfnParameter(stack, 'Email').valueAsString, []],
+    ['a pending lookup', (stack) => StringParameter.valueFromLookup(stack, '/on-call'), []],
+    ['two addresses', () => 'on-call@example.com,dba@example.com', ['alarmEmail']],
+    ['two names at one domain', () => 'on-call;dba@example.com', ['alarmEmail']],
+    ['an address with a display name', () => 'On call <on-call@example.com>', ['alarmEmail']],
+    ['the text "undefined"', () => 'undefined', ['alarmEmail']],
+  ])('is checked for a plausible subscriber if alarms.email is %s', (_, getEmail, warnings) => {
+    const stack = otherStack()
+
+    new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { alarms: { email: getEmail(stack) } }))
+
+    expect(getWarningIds(stack)).toEqual(warnings)
   })
 
   it('is not created if alarms.topicArn specifies an existing topic', () => {

@@ -3,7 +3,7 @@ import { Annotations as Annotated, Match, Template } from 'aws-cdk-lib/assertion
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { OutboxDestination, OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { exampleStack, otherStack, buildOutboxProps, resource } from './synthesis.js'
@@ -14,6 +14,11 @@ describe('OutboxRelay prop validation', () => {
       'a schedule interval of 90 seconds',
       { tick: Duration.seconds(90) },
       'tick is 1.5 minutes, but must be a whole number of minutes from 1 to 13. For a longer interval, use the "drain" profile',
+    ],
+    [
+      'an empty email address',
+      { alarms: { email: '' } },
+      'alarms.email must be an email address, such as "on-call@example.com", or be omitted. Received: ""',
     ],
     [
       'a schedule interval of half a second',
@@ -189,6 +194,19 @@ describe('OutboxRelay prop validation without type checking', () => {
     expect(() => OutboxDestination.queue('orders' as unknown as Queue)).toThrow(
       'OutboxDestination.queue expects a CDK resource with "queueArn". Received: "orders"',
     )
+  })
+
+  it('accepts an OutboxDestination from another copy of the module, such as the CommonJS build', async () => {
+    const copy = await vi.importActual<{ OutboxDestination: typeof OutboxDestination }>(
+      '../../lib/construct/destination.js?copy',
+    )
+    const stack = otherStack()
+    const orders = copy.OutboxDestination.queue(new Queue(stack, 'Orders'), { format: 'raw' })
+
+    new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { destinations: { orders } }))
+
+    expect(orders).not.toBeInstanceOf(OutboxDestination)
+    expect(JSON.stringify(Template.fromStack(stack).toJSON())).toMatch(/format\W+raw/)
   })
 
   it('grantWrite rejects an ARN string instead of a CDK secret', () => {
