@@ -8,7 +8,7 @@ import { OutboxRelay } from 'aurora-outbox-relay/cdk'
 
 const stack = new Stack(new App(), 'Shop')
 const cluster = new DatabaseCluster(stack, 'Database', {
-  engine: DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_17_9 }),
+  engine: DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_17_7 }),
   writer: ClusterInstance.serverlessV2('Writer'),
   vpc: new Vpc(stack, 'Vpc', { maxAzs: 2, natGateways: 0 }),
   vpcSubnets: { subnetType: SubnetType.PRIVATE_ISOLATED },

@@ -102,8 +102,11 @@ describe('a cluster that the stack creates', () => {
     const getInstance = (create: Readonly<Record<string, unknown>>) =>
       resource(synthesizeCluster(create), 'AWS::RDS::DBInstance', 'DatabaseCluster')
 
-    expect(getInstance({})).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate' })
-    expect(getInstance({ deletionProtection: 'off' })).toMatchObject({ DeletionPolicy: 'Delete' })
+    expect(getInstance({})).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' })
+    expect(getInstance({ deletionProtection: 'off' })).toMatchObject({
+      DeletionPolicy: 'Delete',
+      UpdateReplacePolicy: 'Delete',
+    })
   })
 
   it('does not enable termination protection on the stack', () => {
@@ -177,8 +180,8 @@ describe('a MySQL cluster that the stack creates', () => {
   it.each([
     ['synthesis prints an end-of-support notice for the default version', { engine: 'aurora-mysql' }, 1],
     [
-      'synthesis prints no end-of-support notice for version 3.14.0',
-      { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.14.0' },
+      'synthesis prints no end-of-support notice for version 3.10.6',
+      { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.10.6' },
       0,
     ],
     [

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { arn, keyArn, property, subnetId, vpcId } from '../../destinations/shared/config-property.js'
 import { databaseSettings } from '../settings.js'
-import { clusterEngines, defaultVersions, oldestVersions } from './engine.js'
+import { clusterEngines, defaultVersions } from './engine.js'
 import { endpointSchema, proxySchema } from './network.js'
 
 /** Default settings for a new cluster. */
@@ -41,7 +41,7 @@ const createdCluster = z.strictObject({
     z.string(),
     'The engine version. Increasing it [upgrades the cluster](aws-resources.md#upgrade-the-cluster)',
     clusterEngines.map((engine) => defaultVersions[engine]).join(' or '),
-    `${clusterEngines.map((engine) => oldestVersions[engine].join(', ')).join('; ')}; or a later minor version`,
+    'a version that RDS offers, such as 17.7 or 8.0.mysql_aurora.3.10.6',
   ),
   deletionProtection: property(
     z.enum(['on', 'off']),
@@ -104,5 +104,9 @@ export const clusterSchema = z.strictObject({
     'Creates an Aurora Serverless v2 cluster. Specify `{}` to use the defaults',
     'required without `clusterArn` or `endpoint`',
   ),
-  database: property(databaseSettings.database.parse, 'The name of the database', 'required'),
+  database: property(
+    databaseSettings.database.parse,
+    'The name of the database. With `create`, it cannot be changed later',
+    'required',
+  ),
 })
