@@ -1,6 +1,7 @@
 // Writes an event to the local stack (`outbox local`) and waits for it to be delivered.
 //
 //   node first-event.mjs          (after the `export` lines that `outbox local` prints)
+import { randomUUID } from 'node:crypto'
 import { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { createDataApiDatabase, createOutbox } from 'aurora-outbox-relay/data-api'
 
@@ -12,7 +13,7 @@ const database = createDataApiDatabase({
 })
 const outbox = createOutbox()
 
-const order = { orderId: 42, sku: 'book', quantity: 2 }
+const order = { orderId: randomUUID(), sku: 'book', quantity: 2 }
 await database.transaction((tx) => outbox.write(tx, [{ eventType: 'OrderPlaced', payload: order }]))
 
 // This queue receives every event on the local event bus.

@@ -144,7 +144,7 @@ describe('outbox local, with the AWS SDK as its client', () => {
       },
     })
 
-    expect(stdout).toContain("data: { orderId: 42, sku: 'book', quantity: 2 }")
+    expect(stdout).toMatch(/data: {\s+orderId: '[\da-f-]{36}',\s+sku: 'book',\s+quantity: 2\s+}/)
     // The example must delete its message. Otherwise, a later run would print it instead of its own.
     const { Attributes } = await clients.sqs.send(
       new GetQueueAttributesCommand({ QueueUrl: queues['bus-target'], AttributeNames: ['All'] }),

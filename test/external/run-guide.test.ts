@@ -57,7 +57,9 @@ it.each([
 
     const relay = node(bin, ...extractFromGuide(/^npx --no-install \S+ (run .+)/m).split(' '), '--port', '0')
     await sql.query(extractFromGuide(/```sql([^`]+)/))
-    await expect.poll(() => receiver.out, pollOptions).toContain('"data":{"orderId": 42, "sku": "book", "quantity": 2}')
+    await expect
+      .poll(() => receiver.out, pollOptions)
+      .toContain('"data":{"orderId": "4952b04b-1d02-45ce-b3c3-68ea64b29005", "sku": "book", "quantity": 2}')
 
     relay.child.kill('SIGINT')
     expect(await relay.ended).toEqual([0, null])

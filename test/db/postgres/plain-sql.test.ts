@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { count, outboxDatabase, captureSqlState, type Session } from '../../support/database/outbox-sql.js'
 
 /** The first INSERT in the README. */
-const minimalInsert = /^INSERT INTO outbox\.events .*$/m.exec(readFileSync('README.md', 'utf8'))![0]
+const minimalInsert = /^INSERT INTO outbox\.events [^;]+;/m.exec(readFileSync('README.md', 'utf8'))![0]
 
 const database = await outboxDatabase('plain_sql')
 const user = `plain_${database.name}`
@@ -46,7 +46,7 @@ describe('a service that writes plain SQL', () => {
     const [row] = await database.query('SELECT * FROM outbox.events')
     expect(row).toMatchObject({
       event_type: 'OrderPlaced',
-      payload: '{"orderId": 42, "sku": "book", "quantity": 2}',
+      payload: '{"orderId": "4952b04b-1d02-45ce-b3c3-68ea64b29005", "sku": "book", "quantity": 2}',
       event_version: 1,
       ordering_key: null,
     })

@@ -6,7 +6,7 @@ export const destinationRows: readonly Row[] = [
   {
     title: 'a destination is paused for maintenance',
     section: 'guide/operate.md#Pause a destination',
-    cause: () => ({}),
+    cause: () => ({ values: { '<name>': 'orders' } }),
   },
   {
     title: 'a failing destination recovers while one of its two routes is being moved',
