@@ -126,14 +126,16 @@ function parseContent(body: unknown, contentType = 'application/json'): unknown 
   }
 
   const text = (): string => Buffer.from(body).toString()
-  if (/^[^;]*json\s*(;|$)/i.test(contentType)) {
+  if (/^[^;]*[/+]json\s*(;|$)/i.test(contentType)) {
     return parseMessageJson(text())
   }
 
   try {
     // Try JSON anyway because other producers often set the wrong content type. Only the relay sends binary payloads.
     const content = parseMessageJson(text())
-    return /^text\//i.test(contentType) || 'specversion' in toFields(content) ? content : body
+    // Any other type that ends in "json" might be a JSON document (`x-json`) or several (`x-ndjson`).
+    const mayBeJson = /^text\/|^[^;]*json\s*(;|$)/i.test(contentType)
+    return mayBeJson || 'specversion' in toFields(content) ? content : body
   } catch {
     return body
   }

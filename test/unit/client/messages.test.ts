@@ -73,6 +73,34 @@ it.each([
   },
 )
 
+describe('a body of bytes', () => {
+  const document = JSON.stringify(data)
+  const lines = `${document}\n${document}\n`
+  const read = (contentType: string, text: string): unknown =>
+    fromKafka({ value: bytes(text), headers: { eventId: id, eventType: type, 'content-type': contentType } }).data
+
+  it.each(['application/x-ndjson', 'Application/X-NDJSON; charset=utf-8', 'text/x-ndjson', 'application/ubjson'])(
+    'is returned as bytes if its type is %s and it is not a JSON document',
+    (contentType) => {
+      expect(read(contentType, lines)).toEqual(bytes(lines))
+    },
+  )
+
+  it.each(['application/json', 'Application/JSON ; charset=utf-8', 'application/vnd.api+json;v=1'])(
+    'is rejected if its type is %s and it is not a JSON document',
+    (contentType) => {
+      expect(() => read(contentType, lines)).toThrow('not valid JSON')
+    },
+  )
+
+  it.each(['application/vnd.api+json;v=1', 'application/x-json', 'application/x-ndjson; charset=utf-8', 'JSON'])(
+    'is parsed if its type is %s and it is a JSON document',
+    (contentType) => {
+      expect(read(contentType, document)).toEqual(data)
+    },
+  )
+})
+
 it('fromKafka parses a CloudEvent even if its content type is application/octet-stream', () => {
   const value = bytes(JSON.stringify(cloudEvent))
 
