@@ -227,6 +227,28 @@ describe('the local Data API', () => {
     })
   })
 
+  const strings = (...stringValues: string[]) => ({ arrayValue: { stringValues } })
+  it.each([
+    ['inet', '10.1.2.3', { stringValue: '10.1.2.3' }],
+    ['cidr', '10.0.0.0/8', { stringValue: '10.0.0.0/8' }],
+    ['bit[]', '{1,0}', { arrayValue: { booleanValues: [true, false] } }],
+    ['char(3)[]', '{a,abc}', strings('a  ', 'abc')],
+    ['date[]', '{2027-01-02}', strings('2027-01-02')],
+    ['json[]', String.raw`{1,"{\"a b\": [1, 2]}"}`, strings('1', '{"a b":[1,2]}')],
+    ['name[]', '{a,"b c"}', strings('a', 'b c')],
+    ['time[]', '{10:00:00.12}', strings('10:00:00.120')],
+    ['timestamp[]', '{"2027-01-02 10:00:00.12"}', strings('2027-01-02 10:00:00.120')],
+    ['uuid[]', `{${ID}}`, strings(ID)],
+  ])('returns a value of the type %s', async (type, text, expected) => {
+    expect(await value(`SELECT CAST('${text}' AS ${type})`)).toEqual(expected)
+  })
+
+  it("returns a type with the name of pgvector's as a string", async () => {
+    // The test server doesn't have the extension, so a composite type stands in for it.
+    await execute('CREATE TYPE vector AS (x int, y int)')
+    expect(await value('SELECT CAST(ROW(1, 2) AS vector)')).toEqual({ stringValue: '(1,2)' })
+  })
+
   it('returns enums as strings', async () => {
     await execute(`CREATE TYPE mood AS ENUM ('calm', 'loud')`)
     expect(await value(`SELECT 'calm'::mood`)).toEqual({ stringValue: 'calm' })
@@ -240,7 +262,7 @@ describe('the local Data API', () => {
     `interval '1 day'`,
     `'<a/>'::xml`,
     'ROW(1, 2)',
-    `ARRAY['${ID}'::uuid]`,
+    `ARRAY['{}'::jsonb]`,
     'pg_sleep(0)',
   ])('rejects the unsupported result type of SELECT %s', async (expression) => {
     expect(await failure(execute(`SELECT ${expression}`))).toMatchObject({

@@ -12,7 +12,7 @@ import {
   type SqlParameter,
 } from '@aws-sdk/client-rds-data'
 import { afterAll } from 'vitest'
-import type { TestDataApi } from './data-api.js'
+import type { ServedDataApi } from './data-api.js'
 
 type Execute = Partial<ExecuteStatementCommandInput>
 type Batch = Partial<BatchExecuteStatementCommandInput>
@@ -35,7 +35,7 @@ export interface Failure {
 }
 
 /** The AWS SDK's own client, without retries. */
-export function dataApiClient(api: TestDataApi): DataApiClient {
+export function dataApiClient(api: ServedDataApi): DataApiClient {
   const client = new RDSDataClient({ ...api.clientConfig, maxAttempts: 1 })
   afterAll(() => client.destroy())
   const { resourceArn, secretArn, database } = api

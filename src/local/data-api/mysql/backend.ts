@@ -183,7 +183,8 @@ function asText(value: Buffer | null, kind: ResultType['kind']): string | null {
 
   const text = value.toString('utf8')
   if (kind === 'boolean') {
-    return text === '1' || text === '\u0001' ? 't' : 'f'
+    // A TINYINT(1) arrives as digits and a BIT(1) as a byte. Any nonzero value is true.
+    return text === '0' || text === '\u0000' ? 'f' : 't'
   }
   return text
 }

@@ -24,7 +24,7 @@ const array = (name: string, element: NonNullable<ResultType['element']>): Resul
 
 const UNLIMITED_PRECISION = 2_147_483_647
 
-/** Result types keyed by OID, which is stable for built-in types. Unlisted types are unsupported, except for enums. */
+/** Result types keyed by OID, which is stable for built-in types. For other types, see `userType`. */
 export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [16, type('bool', 'boolean', -7, 1)],
   [17, type('bytea', 'blob', -2, UNLIMITED_PRECISION)],
@@ -35,8 +35,10 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [25, type('text', 'string', 12, UNLIMITED_PRECISION)],
   [26, type('oid', 'long', -5, 10)],
   [114, type('json', 'json', 1111, UNLIMITED_PRECISION)],
+  [650, type('cidr', 'string', 1111, UNLIMITED_PRECISION)],
   [700, type('float4', 'double', 7, 8, 8)],
   [701, type('float8', 'double', 8, 17, 17)],
+  [869, type('inet', 'string', 1111, UNLIMITED_PRECISION)],
   [1042, type('bpchar', 'string', 1, UNLIMITED_PRECISION)],
   [1043, type('varchar', 'string', 12, UNLIMITED_PRECISION)],
   [1082, type('date', 'string', 91, 13)],
@@ -55,6 +57,14 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [1021, array('_float4', 'double')],
   [1022, array('_float8', 'double')],
   [1231, array('_numeric', 'string')],
+  [199, array('_json', 'json')],
+  [1003, array('_name', 'string')],
+  [1014, array('_bpchar', 'string')],
+  [1115, array('_timestamp', 'time')],
+  [1182, array('_date', 'string')],
+  [1183, array('_time', 'time')],
+  [1561, array('_bit', 'bit')],
+  [2951, array('_uuid', 'string')],
   // These types are unsupported, but are listed so that errors use the same type names as AWS.
   [18, type('"CHAR"', undefined, 1111, 0)],
   [790, type('MONEY', undefined, 1111, 0)],
@@ -62,8 +72,10 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
 ])
 
 /**
- * Describes a type that isn't in `RESULT_TYPES`. Enums are returned as strings, and all other types are unsupported.
+ * Describes a type that isn't in `RESULT_TYPES`. Enums and pgvector's `vector` are returned as strings, and all other
+ * types are unsupported.
  */
 export function userType(name: string, isEnum: boolean): ResultType {
-  return type(name, isEnum ? 'string' : undefined, isEnum ? 12 : 1111, UNLIMITED_PRECISION)
+  const isSupported = isEnum || name === 'vector'
+  return type(name, isSupported ? 'string' : undefined, isEnum ? 12 : 1111, UNLIMITED_PRECISION)
 }

@@ -163,9 +163,12 @@ function encodeTime(text: string): string {
 
 const ARRAYS = {
   boolean: { member: 'booleanValues', encode: encodeBoolean },
+  bit: { member: 'booleanValues', encode: (text: string) => String(text.includes('1')) },
   long: { member: 'longValues', encode: (text: string) => text },
   double: { member: 'doubleValues', encode: encodeDouble },
   string: { member: 'stringValues', encode: (text: string) => JSON.stringify(text) },
+  json: { member: 'stringValues', encode: encodeJson },
+  time: { member: 'stringValues', encode: encodeTime },
 } as const
 
 /** Converts a one-dimensional array literal, such as `{1,2,"a b",NULL}`, to JSON. */
