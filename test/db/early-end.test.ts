@@ -1,4 +1,5 @@
 // Covers the warnings and errors after a caller ends its transaction. library.test.ts checks what gets stored.
+import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createDataApiDatabase, type DataApiTransaction } from '../../src/client/drivers/data-api.js'
 import { createInbox as createPgInbox } from '../../src/client/drivers/pg.js'
@@ -125,6 +126,29 @@ describe('database.transaction', () => {
     expect(await database.storedBy(id)).toEqual(['row'])
   })
 
+  it.for([
+    { before: 'nothing', isShared: false, outcome: undefined },
+    { before: "another client's change", isShared: true, outcome: 'ambiguous' },
+  ])('applies changes once if the callback restarts its transaction after $before', async ({ isShared, outcome }) => {
+    let attempts = 0
+
+    const committed = dataApi.transaction(async (tx) => {
+      if (isShared) {
+        const { transactionId } = tx
+        await database.sdk.send(new ExecuteStatementCommand({ ...database.target, transactionId, sql: insertRow() }))
+      }
+      await sendAll(dataApi, tx, ['COMMIT', 'START TRANSACTION'])
+      if (++attempts === 1) {
+        dataApi.lose('next', 'response')
+      }
+      await tx.execute(insertRow())
+    })
+
+    expect(await committed.catch((error: unknown) => (error as { kind?: string }).kind)).toBe(outcome)
+    expect(await database.storedBy(id)).toEqual(['row'])
+    expect(warnings).toEqual(isShared ? [EARLY_END] : [])
+  })
+
   it("doesn't retry after an early commit if the transaction is wrapped", async () => {
     const client = createDataApiDatabase(clientOptions)
     const begin = client.begin.bind(client)
@@ -211,6 +235,17 @@ describe('a nested ROLLBACK', () => {
 
     await expect(committed).rejects.toThrow('ROLLBACK also discarded the changes made before the nested BEGIN')
     expect(await database.storedBy(id)).toEqual([])
+  })
+
+  it("doesn't replace the error that two nested helpers roll back for", async () => {
+    const committed = dataApi.transaction(async (tx) => {
+      await sendAll(dataApi, tx, ['BEGIN', insertRow(), 'BEGIN', 'ROLLBACK', 'ROLLBACK'])
+      throw new Error('own')
+    })
+
+    await expect(committed).rejects.toThrow('own')
+    // On MySQL, the second BEGIN commits.
+    expect(await database.storedBy(id)).toEqual(isMysql ? ['row'] : [])
   })
 
   it('only warns if there are no earlier changes', async () => {

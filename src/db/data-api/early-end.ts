@@ -15,6 +15,8 @@ interface FailedCommit {
 export class EarlyEndTracker {
   wasCommitCalled = false
   failedCommit: FailedCommit | undefined
+  /** Whether another client might have sent statements that this tracker hasn't seen. */
+  isShared = false
 
   readonly #connection: Connection
   #end: 'none' | 'only-on-mysql' | 'on-any-engine' = 'none'
@@ -80,7 +82,16 @@ export class EarlyEndTracker {
       this.#end = 'only-on-mysql'
     }
     this.#wasLastCallCommit = control === 'commit'
-    this.#mightHaveWork ||= control !== 'begin' && !affectsOnlySession(sql)
+    const isWork = control === undefined || control === 'mysql-commit'
+    this.#mightHaveWork ||= isWork && !affectsOnlySession(sql)
+
+    // Restarting an empty transaction, for example to change its isolation level, leaves nothing to apply twice.
+    if (!this.#mightHaveWork && !this.isShared) {
+      if (control === 'begin') {
+        this.#end = 'none'
+      }
+      return
+    }
 
     // Don't query the version just for a warning. It's known once the client has written an event or an inbox record.
     if (this.#end === 'on-any-engine' || (this.#end === 'only-on-mysql' && this.#connection.isKnownToBeMysql())) {

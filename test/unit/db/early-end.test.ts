@@ -7,6 +7,8 @@ it.each([
   [[SET_ISOLATION], false],
   [['/* helper */ set names utf8mb4;', 'SET @tenant = :tenant', 'SET @@innodb_lock_wait_timeout = 5'], false],
   [['SHOW WARNINGS', 'USE shop', 'BEGIN'], false],
+  [['COMMIT', SET_ISOLATION], false],
+  [['ROLLBACK'], false],
   [['UPDATE stock SET reserved = 1', SET_ISOLATION], true],
   [[SET_ISOLATION, 'BEGIN', 'UPDATE stock SET reserved = 1'], true],
   [['SET @id = save_order()'], true],
