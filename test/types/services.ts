@@ -79,3 +79,22 @@ log(<Tx extends onPrisma.PrismaTransaction>(transaction: Tx) => prismaOutbox.wri
 log(prismaOutbox.write.bind(prismaOutbox)(prisma8, []))
 // @ts-expect-error this isn't a Prisma transaction
 log(prismaOutbox.write(tx, []))
+
+// A failure callback spreads its argument into log fields, extends its type or is called by a test.
+declare const inbox: onSql.Inbox<unknown>
+const sqsOptions: onSql.SqsHandlerOptions = {
+  onFailure: (_, message) => {
+    accept<Record<string, string | undefined>>({ ...message })
+    accept<{ event: string }>({ event: 'failed', ...message })
+    expectTypeOf(message.attempt).toEqualTypeOf<number | undefined>()
+    expectTypeOf(message.event).toEqualTypeOf<onSql.ReceivedEvent | undefined>()
+  },
+}
+interface LogLine extends onSql.FailedMessage {
+  readonly event: 'failed'
+}
+log((line: LogLine) => line.event)
+log((message: onSql.FailedMessage) => sqsOptions.onFailure?.(new Error('down'), message))
+
+const record = { messageId: 'a', body: '{}', attributes: { MessageGroupId: 'a', ApproximateFirstReceiveTimestamp: 1 } }
+log(onSql.sqsHandler(inbox, {}, sqsOptions)({ Records: [record] }))

@@ -4,7 +4,7 @@ import { LOGS_WHOLE_ERRORS, formatErrorWithoutValues } from './failure-text.js'
 import { toFields } from './message-content.js'
 import { fromSqs, getAttempt, type SqsRecord } from './sqs-record.js'
 
-/** A message that failed and will be redelivered. */
+/** The enumerable properties of a `FailedAttempt`. */
 export interface FailedMessage {
   /** The SQS message ID. */
   readonly messageId: string
@@ -12,14 +12,33 @@ export interface FailedMessage {
   readonly eventId: string | undefined
   /** The event type. Undefined if the message couldn't be parsed. */
   readonly eventType: string | undefined
-  /** The attempt number, starting at 1. Not enumerable. */
-  readonly attempt?: number | undefined
-  /** The parsed event, including its payload. Not enumerable. */
-  readonly event?: ReceivedEvent | undefined
 }
 
+/** This is a class because TypeScript omits a class's getters from a spread, as JavaScript does with these fields. */
+declare class AttemptDetails {
+  /** The attempt number, starting at 1. */
+  get attempt(): number | undefined
+  /** The parsed event, including its payload. */
+  get event(): ReceivedEvent | undefined
+}
+
+/** Lets a test call its `onFailure` callback with a `FailedMessage`. */
+interface NoAttemptDetails {
+  /** The attempt number, starting at 1. */
+  readonly attempt?: undefined
+  /** The parsed event, including its payload. */
+  readonly event?: undefined
+}
+
+/**
+ * A message that failed and will be redelivered. `attempt` starts at 1, and `event` is the parsed event, including its
+ * payload. These two properties aren't enumerable, so logging or spreading the message omits them. If the message
+ * couldn't be parsed, `event`, `eventId` and `eventType` are undefined.
+ */
+export type FailedAttempt = FailedMessage & (AttemptDetails | NoAttemptDetails)
+
 /** Hides `attempt` and `event` from callbacks that log or compare the whole object. */
-export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedMessage {
+export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedAttempt {
   // `sqsRecordHandler` doesn't validate its record.
   const fields = toFields(record)
   const attempt = getAttempt(fields) || undefined
@@ -40,7 +59,7 @@ export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | und
 }
 
 /** Logs what failed and where. Omits any text that may quote the payload, except under the local consumer. */
-export function logFailure(error: unknown, message: FailedMessage, context: unknown): void {
+export function logFailure(error: unknown, message: FailedAttempt, context: unknown): void {
   const summary = formatSummary(message, 'handled')
 
   const isLocal = Object.hasOwn(toFields(context), LOGS_WHOLE_ERRORS)
@@ -67,7 +86,7 @@ export function logUntried(record: SqsRecord): void {
   console.error(`${summary} an earlier message in its FIFO message group failed`)
 }
 
-function formatSummary({ messageId, attempt, event }: FailedMessage, verb: 'handled' | 'tried'): string {
+function formatSummary({ messageId, attempt, event }: FailedAttempt, verb: 'handled' | 'tried'): string {
   const details = [
     attempt && `attempt ${attempt}`,
     typeof event?.subject === 'string' && `aggregate ${JSON.stringify(event.subject)}`,

@@ -6,7 +6,7 @@ import {
   OutboxError,
   sqsHandler,
   sqsRecordHandler,
-  type FailedMessage,
+  type FailedAttempt,
   type SqsHandlerOptions,
 } from '../../../src/client/drivers/sql.js'
 import { sqsEvent } from '../../../src/local/testing.js'
@@ -316,7 +316,7 @@ describe('a failure report', () => {
   })
 
   it('gives onFailure the attempt and the event, but hides them from loggers', async () => {
-    const onFailure = vi.fn<(error: unknown, message: FailedMessage) => void>()
+    const onFailure = vi.fn<(error: unknown, message: FailedAttempt) => void>()
 
     await setUp(DOWN, {}, { onFailure }).handler([buildRecord('a', { attempt: 2 })])
 
@@ -328,7 +328,7 @@ describe('a failure report', () => {
   })
 
   it.each(['event', 'attempt'])('lets onFailure assign %s as an ordinary property', async (key) => {
-    const onFailure = vi.fn((_: unknown, message: FailedMessage) => void Object.assign(message, { [key]: 'own' }))
+    const onFailure = vi.fn((_: unknown, message: FailedAttempt) => void Object.assign(message, { [key]: 'own' }))
 
     await setUp(DOWN, {}, { onFailure }).handler([buildRecord('a', { attempt: 2 })])
 
@@ -337,7 +337,7 @@ describe('a failure report', () => {
   })
 
   it('logs the event if onFailure replaces it and then rejects', async () => {
-    const onFailure = vi.fn().mockImplementation((_: unknown, message: FailedMessage) => {
+    const onFailure = vi.fn().mockImplementation((_: unknown, message: FailedAttempt) => {
       Object.assign(message, { event: null })
       return Promise.reject(new Error('own'))
     })
