@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { SqlError } from '../../../src/core/model/errors.js'
 import type { ExpectedConsumers } from '../../../src/core/model/expected-consumers.js'
 import { checkConsumers } from '../../../src/core/optional/consumer-checks.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
@@ -193,6 +194,16 @@ describe('a delivered event with no inbox record', () => {
       'outbox_missed_events{installation="shop",consumer="stock"} 1',
     )
     expect(await rig.query('SELECT * FROM outbox.event_scan')).toEqual([])
+  })
+
+  test("doesn't fail the status or the metrics of a role that can't read the declaration", async () => {
+    const denied = new SqlError('permanent', 'permission denied', { errorName: 'DatabaseError', sqlState: '42501' })
+    const execute: SqlDatabase['execute'] = (statement, options) =>
+      statement.sql.includes('expected_consumers') ? Promise.reject(denied) : database.execute(statement, options)
+    const restricted = { execute, serverVersion: () => database.serverVersion() } as SqlDatabase
+
+    await expect(readDeliveryState(restricted, 'outbox')).resolves.not.toHaveProperty('consumers')
+    expect(await readMetrics(restricted, 'outbox', 'shop')).toContain('outbox_lost_events{installation="shop"} 0')
   })
 
   test('is found behind full pages in one run, and a full page makes the count a minimum', async () => {
