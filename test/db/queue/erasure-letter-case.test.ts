@@ -12,13 +12,23 @@ async function createPostgresRig(locale: string): Promise<QueueRig> {
   return queueRig(database.url())
 }
 
-const rigs: Record<string, QueueRig> =
-  mysqlUrl === undefined
-    ? {
-        'simple case mapping': await createPostgresRig(`LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8'`),
-        'an ICU collation': await createPostgresRig(`LOCALE_PROVIDER icu ICU_LOCALE 'en-US'`),
-      }
-    : { 'simple case mapping': mysqlQueueRig(mysqlUrl) }
+async function createRigs(): Promise<Record<string, QueueRig>> {
+  if (mysqlUrl !== undefined) {
+    return { 'simple case mapping': mysqlQueueRig(mysqlUrl) }
+  }
+
+  // Older servers have only the operating system's locales.
+  const [server] = await (await freshDatabase('version')).query('SHOW server_version_num')
+  if (Number(server?.['server_version_num']) < 170_000) {
+    return { 'simple case mapping': await createPostgresRig(`LOCALE 'C.UTF-8'`) }
+  }
+  return {
+    'simple case mapping': await createPostgresRig(`LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8'`),
+    'an ICU collation': await createPostgresRig(`LOCALE_PROVIDER icu ICU_LOCALE 'en-US'`),
+  }
+}
+
+const rigs = await createRigs()
 
 const escapeNonAscii = (json: string): string =>
   json.replaceAll(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
