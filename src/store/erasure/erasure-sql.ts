@@ -1,5 +1,6 @@
 // Services bundle this file, so it must not import the engines. The routine names used here are stable across releases.
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
+import { ConfigurationError } from '../../core/model/errors.js'
 import type { EngineName } from '../shared/engine-name.js'
 import { single, text } from '../shared/row.js'
 import { requireSchema } from '../shared/schema-name.js'
@@ -13,6 +14,16 @@ export interface Erasure {
   readonly request: string
 }
 
+/** MySQL's `LOWER` cuts off the text after U+023A or U+023E, so the search would match unrelated events. */
+export function checkSearchText(engine: EngineName, { containing = '' }: ErasureSelector): void {
+  if (engine === 'mysql' && /[ȺȾ]/.test(containing)) {
+    throw new ConfigurationError(
+      'containing',
+      'on MySQL, the search text must not include Ⱥ or Ⱦ. Select the events by ID, aggregate or ordering key instead',
+    )
+  }
+}
+
 /** Runs the next erasure step (see erase.sql). `run` must execute each statement in a separate transaction. */
 export async function runErasureStep(
   run: ExecuteStatement,
@@ -21,6 +32,8 @@ export async function runErasureStep(
   erasure: Erasure,
 ): Promise<ErasureProgress> {
   const { selector, actor, reason, request } = erasure
+  checkSearchText(engine, selector)
+
   const name = requireSchema(schema)
   const parameters = { selector: JSON.stringify(selector), actor, reason, request }
 

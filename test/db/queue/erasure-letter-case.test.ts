@@ -81,6 +81,16 @@ describe.each(Object.entries(rigs))('an erasure by text with %s', (_, rig) => {
     expect(await readPayloads()).toEqual([])
   })
 
+  test.each(['Ⱥ', 'Ⱦ'])("doesn't erase a name that matches only up to the letter %s", async (letter) => {
+    await clear()
+    await insert(`{"name": "Mary ${letter}nn"}`)
+
+    const outcome = await erase(rig, `Mary ${letter}lice`).catch((error: unknown) => String(error))
+
+    expect(await readPayloads()).toHaveLength(1)
+    expect(outcome).toEqual(rig.engine === 'mysql' ? expect.stringContaining('must not include') : undefined)
+  })
+
   test.runIf(rig.engine === 'mysql')("deletes the writer's lock on a key with the other sigma", async () => {
     await clear()
     await rig.write('Made', 'ΝΙΚΟΣ ΠΑΠΑΣ')

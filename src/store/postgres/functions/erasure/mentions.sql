@@ -25,6 +25,11 @@ DECLARE
   v_code      integer;
   v_hex       text;
 BEGIN
+  -- redact passes null unless the erasure searches for text.
+  IF p_wanted IS NULL THEN
+    RETURN false;
+  END IF;
+
   -- Sigma has a second lowercase form at the end of a word, so use the ordinary form everywhere.
   IF c_is_utf8 AND octet_length(v_wanted) > length(v_wanted) THEN
     v_final := convert_from(decode('cf82', 'hex'), 'UTF8');
