@@ -53,6 +53,7 @@ describe('the alarm topic', () => {
   it.each<[string, (stack: Stack) => string, string[]]>([
     ['one address', () => "o'neil+on-call@example.com", []],
     ['a parameter', (stack) => new CfnParameter(stack, 'Email').valueAsString, []],
+    ['a dynamic reference', () => '{{resolve:ssm:/on-call}}', []],
     ['a pending lookup', (stack) => StringParameter.valueFromLookup(stack, '/on-call'), []],
     ['two addresses', () => 'on-call@example.com,dba@example.com', ['alarmEmail']],
     ['two names at one domain', () => 'on-call;dba@example.com', ['alarmEmail']],
