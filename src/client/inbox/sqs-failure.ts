@@ -14,7 +14,8 @@ export interface FailedMessage {
   readonly eventType: string | undefined
 }
 
-/** This is a class because TypeScript omits a class's getters from a spread, as JavaScript does with these fields. */
+// This is a class because TypeScript omits a class's getters from a spread, as JavaScript does with these fields.
+/** The properties of a `FailedAttempt` that aren't enumerable, so logging or spreading the message omits them. */
 declare class AttemptDetails {
   /** The attempt number, starting at 1. */
   get attempt(): number | undefined
@@ -22,7 +23,11 @@ declare class AttemptDetails {
   get event(): ReceivedEvent | undefined
 }
 
-/** Lets a test call its `onFailure` callback with a `FailedMessage`. */
+/**
+ * Lets a test call its `onFailure` callback with a `FailedMessage`.
+ *
+ * @hidden
+ */
 interface NoAttemptDetails {
   /** The attempt number, starting at 1. */
   readonly attempt?: undefined
@@ -30,12 +35,8 @@ interface NoAttemptDetails {
   readonly event?: undefined
 }
 
-/**
- * A message that failed and will be redelivered. `attempt` starts at 1, and `event` is the parsed event, including its
- * payload. These two properties aren't enumerable, so logging or spreading the message omits them. If the message
- * couldn't be parsed, `event`, `eventId` and `eventType` are undefined.
- */
-export type FailedAttempt = FailedMessage & (AttemptDetails | NoAttemptDetails)
+/** A message that failed and will be redelivered. */
+export type FailedAttempt = (FailedMessage & AttemptDetails) | (FailedMessage & NoAttemptDetails)
 
 /** Hides `attempt` and `event` from callbacks that log or compare the whole object. */
 export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedAttempt {

@@ -41,7 +41,7 @@ const createdCluster = z.strictObject({
     z.string(),
     'The engine version. Increasing it [upgrades the cluster](aws-resources.md#upgrade-the-cluster)',
     clusterEngines.map((engine) => defaultVersions[engine]).join(' or '),
-    'a version that RDS offers, such as 17.7 or 8.0.mysql_aurora.3.10.6',
+    'a version that supports the Data API and auto-pause, such as 17.7 or 8.0.mysql_aurora.3.10.6',
   ),
   deletionProtection: property(
     z.enum(['on', 'off']),
