@@ -84,8 +84,10 @@ log(prismaOutbox.write(tx, []))
 declare const inbox: onSql.Inbox<unknown>
 const sqsOptions: onSql.SqsHandlerOptions = {
   onFailure: (_, message) => {
+    /* oxlint-disable typescript/no-misused-spread -- services spread the message */
     accept<Record<string, string | undefined>>({ ...message })
     accept<{ event: string }>({ event: 'failed', ...message })
+    /* oxlint-enable typescript/no-misused-spread */
     expectTypeOf(message.attempt).toEqualTypeOf<number | undefined>()
     expectTypeOf(message.event).toEqualTypeOf<onSql.ReceivedEvent | undefined>()
   },

@@ -324,6 +324,7 @@ describe('a failure report', () => {
     expect(message.attempt).toBe(2)
     expect(message.event?.data).toBe('secret')
     expect(message).toStrictEqual({ messageId: 'a', eventId: 'a', eventType: 'A' })
+    // oxlint-disable-next-line typescript/no-misused-spread -- callbacks spread the message
     expect(format('%o %O %j', message, message, message, { ...message })).not.toContain('secret')
   })
 
