@@ -39,7 +39,7 @@ interface NoAttemptDetails {
 export type FailedAttempt = (FailedMessage & AttemptDetails) | (FailedMessage & NoAttemptDetails)
 
 /** Hides `attempt` and `event` from callbacks that log or compare the whole object. */
-export function buildFailedMessage(record: SqsRecord, event: ReceivedEvent | undefined): FailedAttempt {
+export function buildFailedAttempt(record: SqsRecord, event: ReceivedEvent | undefined): FailedAttempt {
   // `sqsRecordHandler` doesn't validate its record.
   const fields = toFields(record)
   const attempt = getAttempt(fields) || undefined
@@ -82,7 +82,7 @@ export function logUntried(record: SqsRecord): void {
     // The parse error is reported when the message is actually processed.
   }
 
-  const summary = formatSummary(buildFailedMessage(record, event), 'tried')
+  const summary = formatSummary(buildFailedAttempt(record, event), 'tried')
   // oxlint-disable-next-line no-console -- as in logFailure
   console.error(`${summary} an earlier message in its FIFO message group failed`)
 }
