@@ -76,3 +76,26 @@ test('outbox metrics omits metrics that an older schema does not support and pri
   expect(out).not.toContain('outbox_refused_rows')
   expect(err).toMatch(/lost events and refused rows are not measured.*run "outbox migrate"/)
 })
+
+test.each(['metrics --once', 'status'])(
+  "outbox %s warns only if the user can't read which consumers to check",
+  async (command) => {
+    const withRole = await run(...command.split(' '))
+    // A custom role with column grants doesn't receive a column that a release adds.
+    const columns = await query<{ column_name: string }>(
+      `SELECT column_name FROM information_schema.columns
+       WHERE table_schema = 'outbox' AND table_name = 'meta' AND column_name <> 'expected_consumers'`,
+    )
+    await query('REVOKE SELECT ON outbox.meta FROM outbox_operator, outbox_monitor')
+    await query(
+      `GRANT SELECT (${columns.map(({ column_name }) => column_name).join()}) ON outbox.meta TO outbox_operator`,
+    )
+
+    const withColumnGrants = await run(...command.split(' '))
+    await query('GRANT SELECT ON outbox.meta TO outbox_operator, outbox_monitor')
+
+    expect(withRole.err).toBe('')
+    expect(withColumnGrants.code).toBe(0)
+    expect(withColumnGrants.err).toMatch(/^outbox: missed events are not checked.*outbox\.meta\.expected_consumers/)
+  },
+)

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { Command, Option } from 'commander'
 import type { SqlDatabase } from '../../core/ports/index.js'
+import { findDeclarationProblem } from '../../operations/diagnostics/consumers.js'
 import { readMetrics } from '../../operations/diagnostics/metrics.js'
 import { type HttpReply, metricsReply, serveHttp } from '../../runtime/process/http-server.js'
 import { readMeta } from '../../store/meta/meta.js'
@@ -43,9 +44,9 @@ export function createMetricsCommand({ terminal }: CommandContext): Command {
 
       await withDatabase(connection, async (database: SqlDatabase) => {
         const { installation, schemaVersion: installedVersion } = await readMeta(database, schema)
-        if (installedVersion < schemaVersion) {
-          const cause = `the schema is at version ${installedVersion} and this release requires ${schemaVersion}`
-          terminal.err(`outbox: lost events and refused rows are not measured because ${cause}: run "outbox migrate"\n`)
+        const notice = await findUnmeasured(database, schema, installedVersion)
+        if (notice !== null) {
+          terminal.err(`outbox: ${notice}\n`)
         }
 
         const read = () => readMetrics(database, schema, installation ?? '')
@@ -65,6 +66,16 @@ export function createMetricsCommand({ terminal }: CommandContext): Command {
         }
       })
     })
+}
+
+/** Returns which metrics will be omitted and why, or null. */
+async function findUnmeasured(database: SqlDatabase, schema: string, installedVersion: number): Promise<string | null> {
+  if (installedVersion >= schemaVersion) {
+    return findDeclarationProblem(database, schema)
+  }
+
+  const cause = `the schema is at version ${installedVersion} and this release requires ${schemaVersion}`
+  return `missed events, lost events and refused rows are not measured because ${cause}: run "outbox migrate"`
 }
 
 /** How long to cache results so that multiple scrapers can share one database query. */

@@ -1,4 +1,7 @@
 import type { ConsumerReport } from '../../core/optional/consumer-scan.js'
+import type { SqlExecutor } from '../../core/ports/index.js'
+import { readConsumerDeclaration } from '../../store/monitor/consumer-store.js'
+import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 import type { EventIntent } from '../actions/catalog.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
@@ -13,6 +16,17 @@ export function diagnoseConsumers({ consumers = [] }: DeliveryState): readonly D
     }
     return events === 0 ? [] : [{ cause: 'events-missed', ...common, actions: planReplays(report) }]
   })
+}
+
+/** Returns a notice if this user can't read which consumers to check, or null. Requires the current schema version. */
+export async function findDeclarationProblem(executor: SqlExecutor, schema: string): Promise<string | null> {
+  const isReadable = await readConsumerDeclaration(executor, schema).then(() => true, nullIfUnreadable)
+  if (isReadable === true) {
+    return null
+  }
+
+  const cause = `this user cannot read ${schema}.meta.expected_consumers`
+  return `missed events are not checked because ${cause}. If you use alarms.consumers, grant the user the outbox's monitor or operator role`
 }
 
 /** Returns one replay per destination. Each covers all event types because separate replays would reorder a key. */

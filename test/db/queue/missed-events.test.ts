@@ -5,6 +5,7 @@ import type { ExpectedConsumers } from '../../../src/core/model/expected-consume
 import { checkConsumers } from '../../../src/core/optional/consumer-checks.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { systemClock, systemRandom } from '../../../src/db/shared/system-clock.js'
+import { findDeclarationProblem } from '../../../src/operations/diagnostics/consumers.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
@@ -204,6 +205,8 @@ describe('a delivered event with no inbox record', () => {
 
     await expect(readDeliveryState(restricted, 'outbox')).resolves.not.toHaveProperty('consumers')
     expect(await readMetrics(restricted, 'outbox', 'shop')).toContain('outbox_lost_events{installation="shop"} 0')
+    expect(await findDeclarationProblem(restricted, 'outbox')).toContain('missed events are not checked')
+    expect(await findDeclarationProblem(database, 'outbox')).toBeNull()
   })
 
   test('is found behind full pages in one run, and a full page makes the count a minimum', async () => {
