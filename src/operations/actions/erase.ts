@@ -2,9 +2,11 @@ import { checkSelector, findPadding, type ErasureSelector, type SelectorNames } 
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { readAdoptedTables } from '../../store/adoption/adopted-tables.js'
+import { checkSearchText } from '../../store/erasure/erasure-sql.js'
 import { previewErasure } from '../../store/erasure/erasure.js'
 import { requireVersion } from '../../store/meta/schema-version.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
+import { detectEngineName } from '../../store/shared/engine-name.js'
 import { resolveEventIds } from '../input/event-ids.js'
 
 /**
@@ -22,6 +24,7 @@ export async function resolveSelector(
 ): Promise<ErasureSelector> {
   checkSelector(selector, names)
   await requireVersion(executor, schema, 'erase')
+  checkSearchText(await detectEngineName(executor), selector, names?.containing)
 
   if (selector.ids === undefined) {
     await checkPadding(executor, schema, selector, names)

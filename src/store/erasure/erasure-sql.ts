@@ -15,11 +15,11 @@ export interface Erasure {
 }
 
 /** MySQL's `LOWER` cuts off the text after U+023A or U+023E, so the search would match unrelated events. */
-export function checkSearchText(engine: EngineName, { containing = '' }: ErasureSelector): void {
+export function checkSearchText(engine: EngineName, { containing = '' }: ErasureSelector, field = 'containing'): void {
   if (engine === 'mysql' && /[ȺȾ]/.test(containing)) {
     throw new ConfigurationError(
-      'containing',
-      'on MySQL, the search text must not include Ⱥ or Ⱦ. Select the events by ID, aggregate or ordering key instead',
+      field,
+      `${field} must not include Ⱥ or Ⱦ on MySQL. Select the events by ID, aggregate or ordering key instead`,
     )
   }
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { describe, expect, inject, test } from 'vitest'
+import { resolveSelector } from '../../../src/operations/actions/erase.js'
 import { continueErasure } from '../../../src/store/erasure/erasure.js'
 import { freshDatabase } from '../../support/database/postgres.js'
 import { mysqlQueueRig, type QueueRig, queueRig } from '../../support/database/queue-rig.js'
@@ -89,6 +90,15 @@ describe.each(Object.entries(rigs))('an erasure by text with %s', (_, rig) => {
 
     expect(await readPayloads()).toHaveLength(1)
     expect(outcome).toEqual(rig.engine === 'mysql' ? expect.stringContaining('must not include') : undefined)
+  })
+
+  test.runIf(rig.engine === 'mysql')('names the flag when it rejects such a letter before a preview', async () => {
+    await clear()
+    const flags = { ids: '--id', aggregateId: '--aggregate', orderingKey: '--key', containing: '--containing' }
+
+    const resolving = resolveSelector(rig.executor, 'outbox', { containing: 'Mary Ⱥlice' }, flags)
+
+    await expect(resolving).rejects.toThrow('--containing must not include Ⱥ or Ⱦ on MySQL')
   })
 
   test.runIf(rig.engine === 'mysql')("deletes the writer's lock on a key with the other sigma", async () => {
