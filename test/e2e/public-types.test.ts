@@ -3,16 +3,20 @@ import { expect, test } from 'vitest'
 
 // These files assert what the public types accept and reject. `npm run types` checks only the first, and with
 // TypeScript 7.
-const files = [
+const typeTests = [
   'test/types/services.ts',
   'test/unit/client/define-event.test.ts',
   'test/e2e/sqs-handler.test.ts',
   'test/infra/direct-connection.test.ts',
 ]
 
-test('the type assertions for the public API compile', { timeout: 600_000 }, () => {
+test.for([
+  { flag: '--strict', files: typeTests },
+  // `tsc --init` enables this flag.
+  { flag: '--exactOptionalPropertyTypes', files: typeTests.slice(0, 1) },
+])('the type assertions for the public API compile with $flag', { timeout: 600_000 }, ({ flag, files }) => {
   const options =
-    '--ignoreConfig --noEmit --strict --skipLibCheck --module nodenext --target es2023 --types node'.split(' ')
+    `--ignoreConfig --noEmit --strict ${flag} --skipLibCheck --module nodenext --target es2023 --types node`.split(' ')
   const { stdout, stderr } = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc', ...options, ...files], {
     encoding: 'utf8',
   })

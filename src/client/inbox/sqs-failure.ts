@@ -30,9 +30,9 @@ declare class AttemptDetails {
  */
 interface NoAttemptDetails {
   /** The attempt number, starting at 1. */
-  readonly attempt?: undefined
+  readonly attempt?: never
   /** The parsed event, including its payload. */
-  readonly event?: undefined
+  readonly event?: never
 }
 
 /** A message that failed and will be redelivered. */
