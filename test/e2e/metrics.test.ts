@@ -92,10 +92,13 @@ test.each(['metrics --once', 'status'])(
     )
 
     const withColumnGrants = await run(...command.split(' '))
+    await query('GRANT SELECT (expected_consumers) ON outbox.meta TO outbox_operator')
+    const withAdvisedGrant = await run(...command.split(' '))
     await query('GRANT SELECT ON outbox.meta TO outbox_operator, outbox_monitor')
 
     expect(withRole.err).toBe('')
     expect(withColumnGrants.code).toBe(0)
     expect(withColumnGrants.err).toMatch(/^outbox: missed events are not checked.*outbox\.meta\.expected_consumers/)
+    expect(withAdvisedGrant.err).toBe('')
   },
 )

@@ -44,7 +44,7 @@ export function createMetricsCommand({ terminal }: CommandContext): Command {
 
       await withDatabase(connection, async (database: SqlDatabase) => {
         const { installation, schemaVersion: installedVersion } = await readMeta(database, schema)
-        const notice = await findUnmeasured(database, schema, installedVersion)
+        const notice = await findOmittedMetrics(database, schema, installedVersion)
         if (notice !== null) {
           terminal.err(`outbox: ${notice}\n`)
         }
@@ -69,7 +69,11 @@ export function createMetricsCommand({ terminal }: CommandContext): Command {
 }
 
 /** Returns which metrics will be omitted and why, or null. */
-async function findUnmeasured(database: SqlDatabase, schema: string, installedVersion: number): Promise<string | null> {
+async function findOmittedMetrics(
+  database: SqlDatabase,
+  schema: string,
+  installedVersion: number,
+): Promise<string | null> {
   if (installedVersion >= schemaVersion) {
     return findDeclarationProblem(database, schema)
   }

@@ -26,7 +26,7 @@ export async function findDeclarationProblem(executor: SqlExecutor, schema: stri
   }
 
   const cause = `this user cannot read ${schema}.meta.expected_consumers`
-  return `missed events are not checked because ${cause}. If you use alarms.consumers, grant the user the outbox's monitor or operator role`
+  return `missed events are not checked because ${cause}. Grant the user SELECT on that column`
 }
 
 /** Returns one replay per destination. Each covers all event types because separate replays would reorder a key. */

@@ -92,7 +92,7 @@ describe.each(Object.entries(rigs))('an erasure by text with %s', (_, rig) => {
     expect(outcome).toEqual(rig.engine === 'mysql' ? expect.stringContaining('must not include') : undefined)
   })
 
-  test.runIf(rig.engine === 'mysql')('names the flag when it rejects such a letter before a preview', async () => {
+  test.runIf(rig.engine === 'mysql')('names the flag when it rejects search text with Ⱥ', async () => {
     await clear()
     const flags = { ids: '--id', aggregateId: '--aggregate', orderingKey: '--key', containing: '--containing' }
 

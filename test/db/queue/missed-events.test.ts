@@ -197,7 +197,7 @@ describe('a delivered event with no inbox record', () => {
     expect(await rig.query('SELECT * FROM outbox.event_scan')).toEqual([])
   })
 
-  test("doesn't fail the status or the metrics of a role that can't read the declaration", async () => {
+  test("causes a notice instead of an error for a role that can't read the declaration", async () => {
     const denied = new SqlError('permanent', 'permission denied', { errorName: 'DatabaseError', sqlState: '42501' })
     const execute: SqlDatabase['execute'] = (statement, options) =>
       statement.sql.includes('expected_consumers') ? Promise.reject(denied) : database.execute(statement, options)
