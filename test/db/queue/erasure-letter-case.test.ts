@@ -92,6 +92,17 @@ describe.each(Object.entries(rigs))('an erasure by text with %s', (_, rig) => {
     expect(outcome).toEqual(rig.engine === 'mysql' ? expect.stringContaining('must not include') : undefined)
   })
 
+  test.runIf(rig.engine === 'mysql').each(['Ⱥ', 'Ⱦ'])('rejects the letter %s in a call from SQL', async (letter) => {
+    await clear()
+    await insert(`{"name": "Mary ${letter}nn"}`)
+    const selector = JSON.stringify({ containing: `Mary ${letter}lice` })
+
+    const erasing = rig.query(`CALL outbox.erase($1, 'test', 'request 88', $2)`, [selector, randomUUID()])
+
+    await expect(erasing).rejects.toThrow('containing must not include U+023A or U+023E')
+    expect(await readPayloads()).toHaveLength(1)
+  })
+
   test.runIf(rig.engine === 'mysql')('names the flag when it rejects search text with Ⱥ', async () => {
     await clear()
     const flags = { ids: '--id', aggregateId: '--aggregate', orderingKey: '--key', containing: '--containing' }

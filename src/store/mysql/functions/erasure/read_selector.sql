@@ -47,6 +47,13 @@ BEGIN
         'containing must have at least ', c_min_text_chars, ' characters besides spaces, and no control character'
       );
     END IF;
+
+    -- LOWER cuts off the text after these two letters, so the search would match unrelated events.
+    IF v_by = 'containing' AND (
+      LOCATE(x'C8BA', CAST(v_value AS BINARY)) > 0 OR LOCATE(x'C8BE', CAST(v_value AS BINARY)) > 0
+    ) THEN
+      SET v_problem = 'containing must not include U+023A or U+023E on MySQL. Select the events by ID, aggregate or ordering key';
+    END IF;
   END IF;
 
   IF v_problem IS NOT NULL THEN
