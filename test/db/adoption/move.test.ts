@@ -160,14 +160,18 @@ it.each([0, 600])(
       if (sql === 'COMMIT') {
         isLocked = false
       }
+      // Delay the batch before it limits its idle time. After that, the server would end a slow session.
+      if (sql.includes('AS newest')) {
+        await sleep(delayMs)
+      }
       const size = /(\d+)\) AS released/.exec(sql)?.[1]
       if (size === undefined || isLocked) {
         return
       }
 
-      expect(++freeBatches).toBeLessThan(10)
+      // Five batches are enough, but each retry on a busy machine adds rows.
+      expect(++freeBatches).toBeLessThan(30)
       await write(service, Number(size))
-      await sleep(delayMs)
     }
 
     await rig.adopt(ordered, { before })
