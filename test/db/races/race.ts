@@ -115,7 +115,7 @@ export async function runRace(options: RaceOptions): Promise<RaceResult> {
   let restarts = options.restarts
 
   while (!hasFailed() && (!isOver() || restarts > 0)) {
-    if (restarts > 0 && race.random() < 0.1) {
+    if (restarts > 0 && (isOver() || race.random() < 0.1)) {
       restarts -= 1
       await server?.crash()
       await pause(race.random() * 1000)
