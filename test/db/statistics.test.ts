@@ -95,6 +95,31 @@ test.each(Object.entries(histories))(
   },
 )
 
+test.each(Object.entries(histories))(
+  'a replay does not scan a table for each receipt when the planner statistics %s',
+  async (_, steps) => {
+    await rig.empty()
+    for (const step of steps) {
+      await step()
+    }
+    const { claim, settle, act, measure } = await rig.newSession()
+    await settle('q', await claim('q', { maxRows: BATCH }), delivered)
+    await act('discard', { ids: ids(await claim('q', { maxRows: BATCH, leaseMs: 0 })) })
+
+    const period = { fromMs: 0, untilMs: Date.now() + 86_400_000 }
+    const filters = [{}, { destination: 'q' }, { destination: 'q', eventType: 'A' }, period]
+    for (const status of ['delivered', 'discarded']) {
+      for (const filter of filters) {
+        const { result, entries } = await measure(() => act('replay', { ...filter, status }, { maxRows: 10 }))
+
+        // A replay may read every receipt, with a few lookups each. A scan for each of ten matches would exceed this.
+        expect(result).toBe(10)
+        expect.soft(entries, JSON.stringify({ ...filter, status })).toBeLessThan(5 * BACKLOG)
+      }
+    }
+  },
+)
+
 /**
  * Writes, delivers and deletes 40 events with idempotency keys. Returns the entries read by each step.
  */
