@@ -155,6 +155,11 @@ async function drain(race: Race, hasFailed: () => boolean): Promise<boolean> {
       return true
     }
 
+    // A discard skips leased events, and relays can keep leasing a poison event. Let them deliver the last ones.
+    if (remaining <= race.poison.size) {
+      race.poison.clear()
+    }
+
     if (remaining < minRemaining) {
       lastProgressMs = performance.now()
     }
