@@ -112,8 +112,8 @@ test.each(Object.entries(histories))(
       for (const filter of filters) {
         const { result, entries } = await measure(() => act('replay', { ...filter, status }, { maxRows: 10 }))
 
-        // A replay may read every receipt, with a few lookups each. A scan for each of ten matches would exceed this.
         expect(result).toBe(10)
+        // A replay can read every receipt with a few lookups each. One scan per match would exceed this limit.
         expect.soft(entries, JSON.stringify({ ...filter, status })).toBeLessThan(5 * BACKLOG)
       }
     }

@@ -160,7 +160,7 @@ it.each([0, 600])(
       if (sql === 'COMMIT') {
         isLocked = false
       }
-      // Delay the batch before it limits its idle time. After that, the server would end a slow session.
+      // Sleep before the transaction sets its idle timeout so that the server doesn't end the session.
       if (sql.includes('AS newest')) {
         await sleep(delayMs)
       }

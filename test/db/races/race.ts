@@ -155,7 +155,7 @@ async function drain(race: Race, hasFailed: () => boolean): Promise<boolean> {
       return true
     }
 
-    // A discard skips leased events, and relays can keep leasing a poison event. Let them deliver the last ones.
+    // Make the remaining poison events deliverable because they might always be leased when the discard runs.
     if (remaining <= race.poison.size) {
       race.poison.clear()
     }
