@@ -16,7 +16,11 @@ export const listCodeTokens = (sql: string): readonly string[] => tokenize(sql).
 /** Splits a file at the lines that hold only `//`. Each part keeps its comments. */
 export const splitAtDelimiters = (sql: string): readonly string[] => sql.split(/^\/\/$/m)
 
-/** Splits a file into statements. Strips comments because the Data API can misinterpret quotes inside them. */
+/**
+ * Splits a file into statements. Strips comments because the Data API can misinterpret quotes inside them.
+ *
+ * Stored checksums depend on the exact output (see `computeFileChecksum`).
+ */
 export function splitStatements(sql: string): readonly string[] {
   const stripComments = (part: string): string =>
     tokenize(part)

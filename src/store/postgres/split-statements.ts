@@ -6,6 +6,8 @@ const piece = /--[^\n]*|\/\*[^]*?\*\/|'(?:[^']|'')*'|"(?:[^"]|"")*"|(\$\w*\$)[^]
  *
  * Strips comments outside dollar-quoted bodies because the Data API can misinterpret quotes and semicolons inside them.
  * Nested comments and escaped quotes in E'...' strings aren't supported.
+ *
+ * Stored checksums depend on the exact output (see `computeFileChecksum`).
  */
 export function splitStatements(sql: string): readonly string[] {
   const statements: string[] = []
