@@ -3,7 +3,7 @@ import type { LambdaFunctionURLEvent } from 'aws-lambda'
 import * as z from 'zod'
 import { orderPlaced, orderSchema } from './events.js'
 
-// Allow time for a paused cluster to resume, but fail before the function's 30-second timeout.
+// This limits each call, not the whole transaction. It allows time for a paused cluster to resume.
 const database = createDataApiDatabase({ defaultDeadlineMs: 25_000 })
 const outbox = createOutbox()
 

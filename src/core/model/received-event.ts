@@ -18,7 +18,7 @@ export interface ReceivedEvent<Data = any> {
   readonly data: Data
   /** The event source configured for the relay, which defaults to the installation name. */
   readonly source?: string | undefined
-  /** When the event was written, in UTC. */
+  /** When the event was written (on PostgreSQL, when its transaction started), in UTC. Don't order events by it. */
   readonly time?: string | undefined
   /** The aggregate ID, or the ordering key if the event has no aggregate ID. */
   readonly subject?: string | undefined
