@@ -231,10 +231,13 @@ describe('the local Data API', () => {
   it.each([
     ['inet', '10.1.2.3', { stringValue: '10.1.2.3' }],
     ['cidr', '10.0.0.0/8', { stringValue: '10.0.0.0/8' }],
+    ['int4range', '[1,5]', { stringValue: '[1,6)' }],
+    ['numrange', '[1.5,)', { stringValue: '[1.5,)' }],
     ['bit[]', '{1,0}', { arrayValue: { booleanValues: [true, false] } }],
     ['char(3)[]', '{a,abc}', strings('a  ', 'abc')],
     ['date[]', '{2027-01-02}', strings('2027-01-02')],
     ['json[]', String.raw`{1,"{\"a b\": [1, 2]}"}`, strings('1', '{"a b":[1,2]}')],
+    ['jsonb[]', String.raw`{1,"{\"a b\": [1, 2]}"}`, strings('1', '{"a b":[1,2]}')],
     ['name[]', '{a,"b c"}', strings('a', 'b c')],
     ['time[]', '{10:00:00.12}', strings('10:00:00.120')],
     ['timestamp[]', '{"2027-01-02 10:00:00.12"}', strings('2027-01-02 10:00:00.120')],
@@ -262,7 +265,9 @@ describe('the local Data API', () => {
     `interval '1 day'`,
     `'<a/>'::xml`,
     'ROW(1, 2)',
-    `ARRAY['{}'::jsonb]`,
+    `'empty'::daterange`,
+    `'empty'::tsrange`,
+    `'02:00:00:00:00:01'::macaddr`,
     'pg_sleep(0)',
   ])('rejects the unsupported result type of SELECT %s', async (expression) => {
     expect(await failure(execute(`SELECT ${expression}`))).toMatchObject({

@@ -65,6 +65,10 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [1183, array('_time', 'time')],
   [1561, array('_bit', 'bit')],
   [2951, array('_uuid', 'string')],
+  // AWS doesn't document these three types, but the data-api-client package's tests read them from Aurora.
+  [3807, array('_jsonb', 'json')],
+  [3904, type('int4range', 'string', 1111, UNLIMITED_PRECISION)],
+  [3906, type('numrange', 'string', 1111, UNLIMITED_PRECISION)],
   // These types are unsupported, but are listed so that errors use the same type names as AWS.
   [18, type('"CHAR"', undefined, 1111, 0)],
   [790, type('MONEY', undefined, 1111, 0)],
