@@ -135,6 +135,13 @@ describe('outbox.write', () => {
 
     await expect(written).rejects.toMatchObject({ code: 'InvalidEvent', message })
   })
+
+  test.each(['source', 'Source'])('recommends sourceByType if an event has a %s field', async (field) => {
+    const event = { eventType: 'InvoiceSent', payload: {}, [field]: 'shop.billing' }
+    const written = createOutbox().write({} as DataApiTransaction, [event])
+
+    await expect(written).rejects.toThrow(new RegExp(`unknown field ${field}; allowed: .* or sourceByType on`))
+  })
 })
 
 describe('event field validation', () => {
