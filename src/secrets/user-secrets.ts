@@ -17,6 +17,18 @@ export interface SecretVersion {
   readonly VersionStage?: 'AWSCURRENT' | 'AWSPENDING' | 'AWSPREVIOUS'
 }
 
+const EMPTY_VALUE = 'the secret is empty'
+
+/** The errors that Secrets Manager returns for a stale read, or for a write that was based on one. */
+const staleErrors: ReadonlySet<string> = new Set([
+  // A new secret, version or label isn't visible yet.
+  'ResourceNotFoundException',
+  // A repeated `createSecret` step didn't see the version that it had already written.
+  'ResourceExistsException',
+  // `finishSecret` tried to remove the label from a version that is no longer current.
+  'InvalidParameterException',
+])
+
 /** Reads the credentials of each user. It throws the same errors as `readLogin`. */
 export async function readUsers(client: SecretsManagerClient, secrets: UserSecrets): Promise<readonly DatabaseUser[]> {
   const entries = Object.entries(secrets) as [UserRole, string][]
@@ -113,6 +125,7 @@ export async function readLogin(
     throw new OutboxError(
       'SecretInvalid',
       `the secret for the ${role}'s database user must contain ${expectedFormat}: ${arn}`,
+      response.SecretString === '' ? { cause: new Error(EMPTY_VALUE) } : {},
     )
   }
   return { login, versionId: response.VersionId ?? '', createdMs: response.CreatedDate?.getTime() ?? 0 }
@@ -142,6 +155,14 @@ export function undefinedIfMissing(error: unknown): undefined {
     return undefined
   }
   throw error
+}
+
+/** Returns whether a failure to read or change a user's secret might be due to eventual consistency. */
+export function mightBeStaleSecret(error: unknown): boolean {
+  if (!(error instanceof OutboxError) || !error.code.startsWith('Secret') || !(error.cause instanceof Error)) {
+    return false
+  }
+  return staleErrors.has(error.cause.name) || error.cause.message === EMPTY_VALUE
 }
 
 /** @throws OutboxError `SecretUnwritable`, always. */

@@ -121,6 +121,19 @@ describe("rotating a database user's secret while the relay runs", () => {
     expect(await getCredentials('outbox/canary')).toEqual(before)
   })
 
+  it("a step waits for a pending version that isn't readable yet", async () => {
+    const SecretId = 'outbox/canary'
+    const { ARN, SecretString } = await secrets.send(new GetSecretValueCommand({ SecretId }))
+    const ClientRequestToken = 'y'.repeat(32)
+
+    const invoked = stack.invoke('migrate', { Step: 'testSecret', SecretId: ARN, ClientRequestToken })
+    await expect.poll(() => findLogLines('migration-waiting'), pollOptions).toHaveLength(1)
+    const pending = { SecretId, SecretString, ClientRequestToken, VersionStages: ['AWSPENDING'] }
+    await secrets.send(new PutSecretValueCommand(pending))
+
+    expect(await invoked).toMatchObject({ error: null, result: { role: 'canary' } })
+  })
+
   it('the current credentials keep working after a failed rotation until its retry succeeds', async () => {
     const before = await getCredentials('outbox/monitor')
     stack.faults.set({

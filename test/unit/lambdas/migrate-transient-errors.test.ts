@@ -155,3 +155,21 @@ it('a migration still retries an access denial for a minute after waiting for th
   // The Data API takes 200 s to start, and the denial is then retried for 60 s.
   expect(clock.nowMs() / 1000).toBeCloseTo(260, -1)
 })
+
+it('a migration still waits a minute for a secret after waiting for its permissions', async () => {
+  const cause = Object.assign(new Error('no'), { name: 'ResourceNotFoundException' })
+  const missingError = new OutboxError('SecretUnreadable', 'no', { cause })
+  const { clock, retrying } = setUpFailure(missingError)
+
+  const result = retrying()(() => Promise.reject(clock.nowMs() < 50_000 ? createDeniedError() : missingError))
+
+  await expect(result).rejects.toBe(missingError)
+  // The permissions take 50 s to propagate, and the secret is then retried for 60 s.
+  expect(clock.nowMs() / 1000).toBeCloseTo(110, -1)
+})
+
+it('a rotation step does not retry an access denial', async () => {
+  const run = setUpFailure(createDeniedError(), 1, { Step: 'setSecret', SecretId: 'relay', ClientRequestToken: 'next' })
+
+  await expect(run.attempt()).rejects.toThrow('AccessDenied')
+})
