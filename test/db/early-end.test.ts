@@ -149,6 +149,52 @@ describe('database.transaction', () => {
     expect(warnings).toEqual(isShared ? [EARLY_END] : [])
   })
 
+  it.for<[string, boolean]>([
+    ['BEGIN; SELECT 1; ROLLBACK; BEGIN', true],
+    ['INSERT; ROLLBACK; START TRANSACTION; INSERT; ROLLBACK; BEGIN', true],
+    ['INSERT; ROLLBACK; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; BEGIN', true],
+    ['INSERT; ROLLBACK WORK AND CHAIN', true],
+    ['COMMIT AND CHAIN', true],
+    ['SELECT 1; BEGIN; ROLLBACK; BEGIN', !isMysql],
+    [`INSERT; ${DDL}; ROLLBACK; BEGIN`, !isMysql],
+    ['ROLLBACK AND NO CHAIN', false],
+    ['ROLLBACK /* AND CHAIN */', false],
+    ['ROLLBACK; INSERT; BEGIN', false],
+    ['INSERT; COMMIT AND CHAIN; ROLLBACK; BEGIN', false],
+    ['INSERT; BEGIN; COMMIT AND CHAIN', false],
+    ["CALL add_mark(0, 'row'); ROLLBACK; BEGIN", false],
+  ])('warns after %s, and whether it retries a lost call is %s', async ([script, isRetried]) => {
+    let attempts = 0
+
+    const outcome = await dataApi
+      .transaction(async (tx) => {
+        await sendAll(dataApi, tx, script.replaceAll('INSERT', insertRow()).split('; '))
+        if (++attempts === 1) {
+          dataApi.lose('next', 'response')
+        }
+        await tx.execute(insertRow())
+      })
+      .then(
+        () => database.storedBy(id),
+        (error: unknown) => (error as { kind?: string }).kind,
+      )
+
+    expect(outcome).toEqual(isRetried ? ['row'] : 'ambiguous')
+    expect(attempts).toBe(isRetried ? 2 : 1)
+    expect(warnings).toEqual([EARLY_END])
+  })
+
+  it("doesn't accept an event that was rolled back as proof that the restarted transaction failed", async () => {
+    const committed = dataApi.transaction(async (tx) => {
+      await writeEvent(tx)
+      await sendAll(dataApi, tx, ['ROLLBACK', 'BEGIN', insertRow()])
+      dataApi.lose('commit', 'response')
+    })
+
+    await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
+    expect(await database.storedBy(id)).toEqual(['row'])
+  })
+
   it("doesn't retry after an early commit if the transaction is wrapped", async () => {
     const client = createDataApiDatabase(clientOptions)
     const begin = client.begin.bind(client)

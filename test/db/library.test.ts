@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PlanDatabase } from '../support/library/database.js'
 import { createPlanDrivers, type Driver } from '../support/library/drivers.js'
-import { earlyEndPlans, plans, type Plan } from '../support/library/plans.js'
+import { earlyEndPlans, plans, restartPlans, type Plan } from '../support/library/plans.js'
 import { play } from '../support/library/player.js'
 import { brokenRules, describeCall } from '../support/library/rules.js'
 
@@ -36,6 +36,15 @@ for (const [index, driver] of drivers.entries()) {
       `random transactions that end early are never repeated with ${driver.name} (OUTBOX_SEED=${seed})`,
       { timeout },
       () => expectRulesHold(driver, ownedPlans, { seed: driverSeed, numRuns: Math.ceil(numRuns * EARLY_END_SHARE) }),
+    )
+  }
+
+  // No other driver retries a transaction that its callback restarted.
+  if (driver.name === '/data-api') {
+    test(
+      `random transactions that restart are retried only if nothing was stored (OUTBOX_SEED=${seed})`,
+      { timeout },
+      () => expectRulesHold(driver, restartPlans, { seed: driverSeed, numRuns }),
     )
   }
 }

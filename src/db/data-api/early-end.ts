@@ -3,6 +3,7 @@
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions } from '../../core/ports/index.js'
 import type { Connection } from './connection.js'
+import { type AffectedEngines, RestartTracker } from './restarts.js'
 import { affectsOnlySession, findTransactionControl, type TransactionControl } from './statement-kind.js'
 
 /** A call to `commit` that failed after it was sent, so it might have taken effect. */
@@ -19,7 +20,8 @@ export class EarlyEndTracker {
   isShared = false
 
   readonly #connection: Connection
-  #end: 'none' | 'only-on-mysql' | 'on-any-engine' = 'none'
+  readonly #restarts = new RestartTracker()
+  #end: AffectedEngines = 'none'
   #wasLastCallCommit = false
   #mightHaveWork = false
   #hasChanges = false
@@ -61,19 +63,26 @@ export class EarlyEndTracker {
   noteConfirmedCommit(): void {
     this.#end = 'on-any-engine'
     this.#wasLastCallCommit = true
+    this.#restarts.noteStatement('COMMIT', 'commit')
   }
 
-  /** Returns whether a statement or a commit ended the transaction. When unsure, returns true to disable retries. */
-  async hasEnded(): Promise<boolean> {
-    return this.#end === 'only-on-mysql' ? !(await this.#isPostgres()) : this.#end === 'on-any-engine'
+  /** Returns whether the transaction ended early in a way that might have committed work. */
+  async preventsRetry(): Promise<boolean> {
+    const hasEnded = await this.#affectsEngine(this.#end)
+    return hasEnded && (this.isShared || (await this.#affectsEngine(this.#restarts.retryRisk)))
   }
 
-  /** Returns whether statements followed an early end, so that finding an earlier row doesn't prove their commit. */
+  /**
+   * Returns whether statements followed an early end. An earlier row then proves nothing about their commit because the
+   * end has already committed or discarded that row.
+   */
   async hasLaterWork(): Promise<boolean> {
-    return !this.#wasLastCallCommit && (await this.hasEnded())
+    return !this.#wasLastCallCommit && (await this.#affectsEngine(this.#end))
   }
 
   #noteStatement(sql: string, control: TransactionControl | undefined): void {
+    this.#restarts.noteStatement(sql, control)
+
     // Before any work, MySQL's BEGIN has nothing to commit and starts an equivalent transaction.
     const commitsOnMysql = control === 'mysql-commit' || (control === 'begin' && this.#mightHaveWork)
     if (control === 'commit' || control === 'rollback') {
@@ -97,6 +106,11 @@ export class EarlyEndTracker {
     if (this.#end === 'on-any-engine' || (this.#end === 'only-on-mysql' && this.#connection.isKnownToBeMysql())) {
       this.#connection.onProblem?.('early-end')
     }
+  }
+
+  /** Assumes MySQL if the engine can't be determined, which disables retries. */
+  async #affectsEngine(engines: AffectedEngines): Promise<boolean> {
+    return engines === 'only-on-mysql' ? !(await this.#isPostgres()) : engines === 'on-any-engine'
   }
 
   async #isPostgres(options?: SqlCallOptions): Promise<boolean> {

@@ -108,6 +108,14 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     killers: [{ file: 'test/db/library.test.ts', test: 'that end early are never repeated' }],
   },
   {
+    name: 'forget-a-commit-at-a-restart',
+    breaks: 'a restarted transaction is retried although it committed work before the restart',
+    file: 'src/db/data-api/restarts.ts',
+    find: "if (commit === 'on-any-engine' || this.#commit === 'none') {",
+    replace: 'if (true) {',
+    killers: [{ file: 'test/db/library.test.ts', test: 'that restart are retried only if nothing was stored' }],
+  },
+  {
     name: 'hide-a-nested-rollback',
     breaks: "a transaction succeeds although a helper's ROLLBACK discarded its earlier changes",
     file: 'src/db/data-api/early-end.ts',

@@ -27,7 +27,9 @@ export type Step =
   /** `steps` are the effect of `inbox.once`. */
   | { readonly kind: 'once'; readonly event: 'a' | 'b'; readonly steps: readonly Step[] }
   /** The caller sends a statement that can end the transaction. Without `/data-api`, `tx.commit()` sends `COMMIT`. */
-  | { readonly kind: 'control'; readonly action: 'BEGIN' | 'COMMIT' | 'ROLLBACK' | 'DDL' | 'tx.commit()' }
+  | { readonly kind: 'control'; readonly action: ControlAction }
+
+type ControlAction = 'BEGIN' | 'COMMIT' | 'ROLLBACK' | 'COMMIT AND CHAIN' | 'ROLLBACK AND CHAIN' | 'DDL' | 'tx.commit()'
 
 /** The part of a call that's lost. A failover loses both the request and its transaction. */
 export type Loss = 'response' | 'request' | 'transaction'
@@ -54,6 +56,8 @@ export interface Plan {
   readonly usesSecondClient: boolean
   /** A comment to prepend to each statement, as SQL generators often do. */
   readonly comment: string
+  /** Whether the caller starts another transaction after ending the first one. */
+  readonly hasRestart?: boolean
 }
 
 const { constant, constantFrom, record } = fc
@@ -112,7 +116,7 @@ export const plans: fc.Arbitrary<Plan> = record({
 }).map((plan) => (plan.trouble.kind === 'deadline' ? { ...plan, role: 'consumer' } : plan))
 
 const INSERT: Step = { kind: 'statement', by: 'driver', verb: 'INSERT' }
-const control = (action: (Step & { kind: 'control' })['action']): Step => ({ kind: 'control', action })
+const control = (action: ControlAction): Step => ({ kind: 'control', action })
 const earlyEnd = constantFrom(
   [control('COMMIT')],
   [control('tx.commit()')],
@@ -133,6 +137,25 @@ export const earlyEndPlans: fc.Arbitrary<Plan> = fc
     steps: [INSERT, ...before, ...end, ...after],
     trouble: 'by' in plan.trouble ? { ...plan.trouble, by: 'driver' } : plan.trouble,
     usesSecondClient: false,
+  }))
+
+const restart = constantFrom(
+  [control('ROLLBACK'), control('BEGIN')],
+  [control('ROLLBACK AND CHAIN')],
+  [control('COMMIT'), control('BEGIN')],
+  [control('COMMIT AND CHAIN')],
+)
+const mixedSteps = fc
+  .array(weighted<readonly Step[]>([4, plainSteps], [2, earlyEnd], [1, restart]), { maxLength: 2 })
+  .map((groups) => groups.flat())
+
+/** Plans whose caller restarts the transaction. The steps around the restart may or may not commit some work. */
+export const restartPlans: fc.Arbitrary<Plan> = fc
+  .tuple(earlyEndPlans, mixedSteps, restart, mixedSteps)
+  .map(([plan, before, restartSteps, after]) => ({
+    ...plan,
+    steps: [...before, ...restartSteps, ...after, INSERT],
+    hasRestart: true,
   }))
 
 /** Counts the points where a fault can be injected. */

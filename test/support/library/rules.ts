@@ -79,8 +79,7 @@ const rulesForEarlyEnds: Rules = {
     !isStoredTwice(call) || (call.earlier !== undefined && hasControl(call.plan, 'ROLLBACK')),
 
   'an error that invites a retry means that nothing was stored': ({ error, stored, earlier }) =>
-    !(error instanceof SqlError && ['not-executed', 'rolled-back', 'transaction-lost'].includes(error.kind)) ||
-    stored.length === (earlier?.stored.length ?? 0),
+    !invitesRetry(error) || stored.length === (earlier?.stored.length ?? 0),
 
   'if the first delivery succeeds, its steps were stored': (call) =>
     call.error !== undefined || call.earlier !== undefined || isStored(findLastAttempt(call.attempts), call),
@@ -89,11 +88,26 @@ const rulesForEarlyEnds: Rules = {
     trouble.kind !== 'none' || error === undefined || !hasControl({ steps: plan.steps.slice(-1) }, 'COMMIT'),
 }
 
+/** These rules replace the others if the caller restarts the transaction. They apply to the first delivery. */
+const rulesForRestarts: Rules = {
+  'the library retries only if the first attempt stored nothing': ({ attempts, stored, isSkippedAsDuplicate }) =>
+    !isSkippedAsDuplicate && (attempts.length === 1 || !stored.some((mark) => mark.endsWith('of attempt 1'))),
+
+  'an error that invites a retry means that nothing was stored': ({ error, stored }) =>
+    !invitesRetry(error) || stored.length === 0,
+
+  'success means that the last step was stored': ({ error, attempts, stored }) =>
+    error !== undefined || stored.includes(findLastAttempt(attempts)?.kept.at(-1) ?? ''),
+}
+
 /** Returns the rules violated by a plan's calls. */
 export function brokenRules(calls: readonly Call[]): string[] {
   const findViolations = (ruleSet: Rules, call: Call) =>
     Object.entries(ruleSet).flatMap(([name, isSatisfied]) => (isSatisfied(call) ? [] : [name]))
   const [first] = calls
+  if (first?.plan.hasRestart === true) {
+    return findViolations(rulesForRestarts, first)
+  }
   if (first?.plan.steps.some(({ kind }) => kind === 'control') === true) {
     return hadUnseenDeadlock(first) ? [] : calls.flatMap((call) => findViolations(rulesForEarlyEnds, call))
   }
@@ -125,6 +139,8 @@ function isOutcomeOpen({ driver, attempts, error }: Call): boolean {
 
 const libraryCommits = ({ driver, plan }: Call): boolean => driver.name === '/data-api' || plan.role === 'consumer'
 const isAmbiguous = (error: unknown): boolean => error instanceof SqlError && error.kind === 'ambiguous'
+const invitesRetry = (error: unknown): boolean =>
+  error instanceof SqlError && ['not-executed', 'rolled-back', 'transaction-lost'].includes(error.kind)
 const allAttempts = ({ earlier, attempts }: Call): readonly Attempt[] => [...(earlier?.attempts ?? []), ...attempts]
 const findLastAttempt = (attempts: readonly Attempt[]): Attempt | undefined => attempts.at(-1)
 

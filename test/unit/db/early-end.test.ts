@@ -25,6 +25,19 @@ it.each([
     await tracker.noteSuccess(sql, false)
   }
 
-  expect(await tracker.hasEnded()).toBe(isEarlyEnd)
+  expect(await tracker.preventsRetry()).toBe(isEarlyEnd)
   expect(onProblem).toHaveBeenCalledTimes(isEarlyEnd ? 1 : 0)
+})
+
+it.each([
+  ['SET @tenant = 1', false],
+  ['SET autocommit = 1', true],
+])('if %s precedes a restart on MySQL, whether it prevents a retry is %s', async (setting, preventsRetry) => {
+  const tracker = new EarlyEndTracker({ serverVersion: () => Promise.resolve('8.0.39') } as never)
+
+  for (const sql of ['UPDATE stock SET reserved = 1', setting, 'ROLLBACK', 'BEGIN']) {
+    await tracker.noteSuccess(sql, false)
+  }
+
+  expect(await tracker.preventsRetry()).toBe(preventsRetry)
 })
