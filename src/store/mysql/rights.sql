@@ -1,7 +1,7 @@
--- The privileges of each role on tables and views. Each function file has the grants on its own routine.
+-- Defines each role's privileges on tables and views. The grants for a routine are in its own file.
 --
--- This file is not run as it stands. grants.ts gives each privilege to the shared role that is named here and to the outbox's own
--- role.
+-- The migrator doesn't run these statements verbatim. grants.ts grants each privilege to both the
+-- shared role named here and the outbox-specific role.
 GRANT INSERT, SELECT (id, idempotency_key) ON outbox.events TO outbox_writer
 //
 GRANT SELECT ON outbox.meta TO outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator

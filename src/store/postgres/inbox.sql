@@ -1,7 +1,9 @@
--- In the consumer's database: which events it has handled. The row is written in the transaction that has the effect.
+-- Records the events that an unnamed consumer has handled. This table is in the consumer's
+-- database, and each row is written in the same transaction as the handler's changes.
 CREATE TABLE IF NOT EXISTS inbox (
   event_id   text        NOT NULL,
-  replay_id  text        NOT NULL DEFAULT '',  -- of a replay that is meant to have its effect again
+  -- Set only for a replay that should be handled even if the event was handled before.
+  replay_id  text        NOT NULL DEFAULT '',
   handled_at timestamptz NOT NULL DEFAULT now(),
   PRIMARY KEY (event_id, replay_id)
 );

@@ -1,7 +1,9 @@
--- The privileges of each role. A service may insert. The others execute functions, which run with the privileges of their owner.
+-- Defines each role's privileges. Services can insert events. The other roles mostly call
+-- functions, which run with their owner's privileges.
 --
--- This file is not run as it stands. grants.ts gives each privilege to the shared role that is named here and to the outbox's own
--- role, on every overload of a function. It does the same with the grants in function files.
+-- The migrator doesn't run these statements verbatim. grants.ts grants each privilege to both the
+-- shared role named here and the outbox-specific role, covering every overload of a function. It
+-- handles the grants in function files the same way.
 GRANT USAGE ON SCHEMA outbox TO outbox_writer, outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator, outbox_eraser;
 GRANT INSERT, SELECT (id, idempotency_key) ON events TO outbox_writer;
 GRANT SELECT ON meta TO outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator;

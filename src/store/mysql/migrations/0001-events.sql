@@ -1,26 +1,32 @@
--- The outbox for MySQL 8.0.31 or newer (Aurora MySQL 3.07).
+-- The outbox schema for MySQL 8.0.31 or later (Aurora MySQL 3.07). All times are in UTC.
 --
--- "//" ends a statement. Each can be repeated, because MySQL commits every one by itself: a migration that was cut anywhere is run again.
--- Names are written with "outbox.", which becomes the name of the schema. In a function a name needs none.
--- All times are UTC.
+-- A line with two slashes ends a statement. MySQL commits each statement separately, so a migration
+-- must be safe to run again after an interruption at any point.
+--
+-- The migrator replaces the qualifier in each object's name with the configured schema name. Names
+-- inside a routine don't need a qualifier.
 
--- Roles belong to the whole server. What they may do is granted where it is made.
+-- Roles are shared by the whole server. Their privileges are in rights.sql and the function files.
 CREATE ROLE IF NOT EXISTS outbox_writer, outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator
 //
--- Which schema this is, and whom it serves. Exactly one row.
+-- A single row with the schema version and the installation that this outbox belongs to.
 CREATE TABLE IF NOT EXISTS outbox.meta (
   one               BOOLEAN      NOT NULL DEFAULT TRUE PRIMARY KEY CHECK (one = TRUE),
   schema_version    INT          NOT NULL,
-  min_relay_version VARCHAR(255) NOT NULL,       -- an older relay refuses to run
-  installation      VARCHAR(255)                 -- the stack that delivers from here; null: none yet
+  -- Relays older than this version refuse to run.
+  min_relay_version VARCHAR(255) NOT NULL,
+  -- The installation that delivers these events, or null if none has been recorded yet.
+  installation      VARCHAR(255)
 )
 //
 INSERT IGNORE INTO outbox.meta (schema_version, min_relay_version) VALUES (1, '0.1.0')
 //
--- What services write. Nobody ever updates it.
+-- The events that services write. Rows are never updated.
 CREATE TABLE IF NOT EXISTS outbox.events (
-  id              CHAR(36)     NOT NULL PRIMARY KEY       -- a UUIDv7: ids that grow with time keep primary keys dense, and tell the order
-                  -- within one INSERT (which has one UTC_TIMESTAMP, but many a SYSDATE)
+  -- Defaults to a UUIDv7. Time-ordered IDs keep the primary key compact and record the order of the
+  -- rows within one INSERT. UTC_TIMESTAMP() is fixed for the whole statement, so the expression
+  -- adds the elapsed time using SYSDATE().
+  id              CHAR(36)     NOT NULL PRIMARY KEY
                   DEFAULT (LOWER(CONCAT(INSERT(INSERT(LPAD(HEX((TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))
                       + TIMESTAMPDIFF(MICROSECOND, NOW(6), SYSDATE(6))) * 4096 DIV 1000), 15, '0'), 13, 0, '-7'), 9, 0, '-'),
                     '-8', LEFT(HEX(RANDOM_BYTES(2)), 3), '-', HEX(RANDOM_BYTES(6))))),
@@ -28,19 +34,21 @@ CREATE TABLE IF NOT EXISTS outbox.events (
   event_version   INT          NOT NULL DEFAULT 1,
   aggregate_type  VARCHAR(255) CONSTRAINT aggregate_type_length CHECK (OCTET_LENGTH(aggregate_type) <= 255),
   aggregate_id    VARCHAR(255) CONSTRAINT aggregate_id_length CHECK (OCTET_LENGTH(aggregate_id) <= 255),
-  -- events of one key arrive in the order of their commits
+  -- Events with the same key are delivered in commit order.
   ordering_key    VARCHAR(255) CONSTRAINT ordering_key_length CHECK (OCTET_LENGTH(ordering_key) BETWEEN 1 AND 255),
-  -- null: where the routes say
+  -- Overrides the routes. If null, the routes determine the destinations.
   destination     VARCHAR(255) CONSTRAINT destination_length CHECK (OCTET_LENGTH(destination) BETWEEN 1 AND 255),
   headers         TEXT         CONSTRAINT headers_json_object CHECK (JSON_TYPE(headers) = 'OBJECT')
                                CONSTRAINT headers_length CHECK (OCTET_LENGTH(headers) <= 8192),
-  -- Text, so that it is kept byte for byte. A bare JSON string is refused, because that is what a payload looks like that was encoded twice.
+  -- JSON, stored as text so that it's preserved byte for byte. A bare JSON string is rejected
+  -- because it usually means that the payload was encoded twice.
   payload         LONGTEXT     NOT NULL CONSTRAINT payload_json_not_string CHECK (JSON_TYPE(payload) <> 'STRING'),
   idempotency_key VARCHAR(255) CONSTRAINT idempotency_key_length CHECK (OCTET_LENGTH(idempotency_key) BETWEEN 1 AND 255),
-  available_at    DATETIME(3),                            -- null: at once
+  -- Schedules the event for a later time. If null, the event is due immediately.
+  available_at    DATETIME(3),
   created_at      DATETIME(3)  NOT NULL DEFAULT (UTC_TIMESTAMP(3)),
   UNIQUE KEY events_idempotency_key (idempotency_key),
-  -- for people who look for an event
+  -- These indexes let operators search for events.
   KEY events_aggregate (aggregate_id, created_at),
   KEY events_key (ordering_key, created_at),
   KEY events_type (event_type, created_at)

@@ -1,54 +1,81 @@
--- Each destination has a queue of its own, which works like an SQS FIFO queue. A relay claims events and holds them until it
--- settles them, or until its lease ends. Then another relay may claim them. Of one ordering key no event passes an earlier one.
+-- Each destination has its own queue, which works like an SQS FIFO queue. A relay claims events
+-- under a lease and holds them until it settles them. If the lease expires first, another relay can
+-- claim them. An event never overtakes an earlier event with the same ordering key.
 --
--- An event enters a queue by the trigger enqueue, is taken by claim(), and leaves by settle().
+-- The enqueue trigger adds an event to a queue, claim() leases it, and settle() removes it after
+-- delivery.
 --
--- THE DOOR: whoever claims, settles or operates locks the rows of all its destinations first, and looks after that. A function of MySQL
--- has one snapshot, which begins with its first plain SELECT. So nothing is read before doors().
+-- Claims, settlements and operator actions lock the destination's row before reading its queue.
+-- This is called the destination lock. A MySQL function has a single snapshot, which starts at its
+-- first nonlocking SELECT, so it must lock all of its destinations before reading anything. See
+-- lock_destinations.sql.
 
 CREATE TABLE IF NOT EXISTS outbox.destinations (
   name         VARCHAR(255) NOT NULL PRIMARY KEY,
-  configured   BOOLEAN      NOT NULL DEFAULT TRUE,         -- false: no deployment names it (any more)
-  target       VARCHAR(2000),                              -- for people: the queue, topic or bus behind it
-  paused_until DATETIME(3)  NOT NULL DEFAULT '1970-01-01', -- it was down: nobody claims from its queue before
-  failures     INT          NOT NULL DEFAULT 0,            -- pauses in a row; 0: it is up
-  error_code   VARCHAR(2000),                              -- why it was paused last
+  -- Whether the current deployment includes this destination.
+  configured   BOOLEAN      NOT NULL DEFAULT TRUE,
+  -- Identifies the underlying resource, such as a queue, topic or bus.
+  target       VARCHAR(2000),
+  -- The end of the current backoff or pause. Relays don't claim from this queue until then.
+  paused_until DATETIME(3)  NOT NULL DEFAULT '1970-01-01',
+  -- The number of consecutive times the circuit opened, or 0 if it's closed.
+  failures     INT          NOT NULL DEFAULT 0,
+  -- The reason for the latest backoff or pause.
+  error_code   VARCHAR(2000),
   error        VARCHAR(2000),
-  accepted_at  DATETIME(3)                                 -- when the newest claim was made of which it accepted an event
+  -- The time of the latest claim from which the destination accepted an event.
+  accepted_at  DATETIME(3)
 )
 //
--- '' is the queue of events that have no route.
+-- The destination '' is the unrouted queue, which holds events that don't match any route.
 INSERT IGNORE INTO outbox.destinations (name, configured) VALUES ('', FALSE)
 //
--- Where events go: the lowest place whose pattern matches the type decides. Each of its rows is a destination.
+-- One row per route and destination. The rows for a route share a place, which is the route's
+-- position in the configuration. An event uses the first route that matches its type.
 CREATE TABLE IF NOT EXISTS outbox.routes (
   place       INT          NOT NULL,
-  event_type  VARCHAR(255) NOT NULL,                       -- a pattern of LIKE
+  -- A LIKE pattern.
+  event_type  VARCHAR(255) NOT NULL,
   destination VARCHAR(255) NOT NULL,
-  skips       BOOLEAN      NOT NULL,                       -- when an event fails, its key goes on without it
+  -- Whether later events with the same key continue if an event fails.
+  skips       BOOLEAN      NOT NULL,
   PRIMARY KEY (place, destination)
 )
 //
--- A row for each event and destination, until the event is through there.
+-- One row per event and destination, kept until the event is delivered or otherwise removed.
 CREATE TABLE IF NOT EXISTS outbox.queue (
-  seq             BIGINT       NOT NULL AUTO_INCREMENT,    -- within a key, the order of the commits
+  -- The position in the queue. Within an ordering key, it follows commit order.
+  seq             BIGINT       NOT NULL AUTO_INCREMENT,
   destination     VARCHAR(255) NOT NULL,
   event_id        CHAR(36)     NOT NULL,
-  next_at         DATETIME(3),                             -- when it may be claimed. null: it sleeps behind an earlier event of its key, or failed
-  due_at          DATETIME(3)  NOT NULL,                   -- its age counts from here
+  -- When the event can next be claimed. Null if the event is parked or has failed.
+  next_at         DATETIME(3),
+  -- The time from which the event's age is measured.
+  due_at          DATETIME(3)  NOT NULL,
   event_type      VARCHAR(255),
-  failed_at       DATETIME(3),                             -- a person must act
-  ordering_key    VARCHAR(255),                            -- null: it has none, or was written for later
-  skips           BOOLEAN      NOT NULL,                   -- when it fails, its key goes on without it
-  bytes           INT          NOT NULL,                   -- in the answer of a claim
-  attempts        INT          NOT NULL DEFAULT 0,         -- that were charged to it
-  tries           INT          NOT NULL DEFAULT 0,         -- that did not succeed, charged or not
-  tried_at        DATETIME(3),                             -- when the last of them was settled
-  crashes         INT          NOT NULL DEFAULT 0,         -- relays in a row that ended while they held it
+  -- When the event failed. A failed event waits for an operator.
+  failed_at       DATETIME(3),
+  -- Null if the event has no key, was scheduled, or was skipped or released to unblock its key.
+  ordering_key    VARCHAR(255),
+  -- Whether later events with the same key continue if this event fails.
+  skips           BOOLEAN      NOT NULL,
+  -- The event's estimated size in a claim's response.
+  bytes           INT          NOT NULL,
+  -- The attempts that count toward maxAttempts.
+  attempts        INT          NOT NULL DEFAULT 0,
+  -- All unsuccessful attempts, including those that don't count toward maxAttempts.
+  tries           INT          NOT NULL DEFAULT 0,
+  -- When the latest attempt was settled.
+  tried_at        DATETIME(3),
+  -- The number of consecutive leases that expired while holding this event.
+  crashes         INT          NOT NULL DEFAULT 0,
   suspect         BOOLEAN      AS (crashes > 0) STORED NOT NULL,
-  replay_id       CHAR(36),                                -- of the replay that put it here again
-  again           BOOLEAN      NOT NULL DEFAULT FALSE,     -- this replay is meant to have its effect again
-  acknowledged    BOOLEAN      NOT NULL DEFAULT FALSE,     -- a person knows; its age rings no alarm
+  -- The replay that queued the event, if any.
+  replay_id       CHAR(36),
+  -- Whether consumers should handle this replay even if they already handled the event.
+  again           BOOLEAN      NOT NULL DEFAULT FALSE,
+  -- Whether an operator acknowledged the event, which excludes it from alarms.
+  acknowledged    BOOLEAN      NOT NULL DEFAULT FALSE,
   last_error_code VARCHAR(2000),
   last_error      VARCHAR(2000),
   PRIMARY KEY (seq, destination),
@@ -58,38 +85,50 @@ CREATE TABLE IF NOT EXISTS outbox.queue (
   KEY queue_failed (failed_at)
 )
 //
--- What relays hold: a row for each claim and destination. So a claim writes nothing to the rows of its events.
+-- The events that relays hold, with one row per claim and destination. This lets a claim lease
+-- events without updating their queue rows.
 CREATE TABLE IF NOT EXISTS outbox.leases (
   destination VARCHAR(255) NOT NULL,
-  token       CHAR(36)     NOT NULL,                       -- of the claim
+  -- Identifies the claim.
+  token       CHAR(36)     NOT NULL,
   relay       VARCHAR(255) NOT NULL,
   taken_at    DATETIME(3)  NOT NULL,
-  until       DATETIME(3)  NOT NULL,                       -- then others may claim what is still held, and the row goes
-  events      JSON         NOT NULL,                       -- list of queue.seq: those that are not settled yet
+  -- When the lease expires. A later claim then deletes this row and frees its remaining events.
+  until       DATETIME(3)  NOT NULL,
+  -- An array with the queue.seq of each event that isn't settled yet.
+  events      JSON         NOT NULL,
   PRIMARY KEY (destination, token),
   KEY leases_token (token)
 )
 //
--- What left a queue, and how. An event that is replayed has several receipts.
+-- Records when and how an event left a queue. A replayed event has multiple receipts.
 CREATE TABLE IF NOT EXISTS outbox.receipts (
   event_id          CHAR(36)     NOT NULL,
   destination       VARCHAR(255) NOT NULL,
   at                DATETIME(6)  NOT NULL,
-  outcome           VARCHAR(20)  NOT NULL CHECK (outcome IN ('delivered', 'discarded', 'rerouted', 'failed')),  -- failed: it was redriven afterwards
-  attempts          INT          NOT NULL,                 -- charged or not, with the one that succeeded
+  -- 'failed' records a failure that an operator later retried.
+  outcome           VARCHAR(20)  NOT NULL CHECK (outcome IN ('delivered', 'discarded', 'rerouted', 'failed')),
+  -- All attempts, including the successful one and those that don't count toward maxAttempts.
+  attempts          INT          NOT NULL,
   replay_id         CHAR(36),
-  broker_message_id VARCHAR(2000),                         -- of a delivery
-  error_code        VARCHAR(2000),                         -- why it could not be delivered, or not at once
+  -- The ID that the destination assigned to the delivered message.
+  broker_message_id VARCHAR(2000),
+  -- The error from the latest unsuccessful attempt, even if the event was later delivered.
+  error_code        VARCHAR(2000),
   error             VARCHAR(2000),
-  seq               BIGINT,                                -- these three: as in the queue
+  -- seq, event_type and ordering_key are copied from the queue row.
+  seq               BIGINT,
   event_type        VARCHAR(255),
   ordering_key      VARCHAR(255),
-  act_id            BIGINT,                                -- who discarded, rerouted or redrove it, and why: audit.id
+  -- The audit.id of the action that discarded, rerouted or retried the event.
+  act_id            BIGINT,
   PRIMARY KEY (event_id, destination, at),
   KEY receipts_at (at)
 )
 //
--- Writers of one ordering key wait for each other here, until their commit. 1,024 rows: two keys may share one.
+-- The ordering key locks for release 0.1.0. Keys are hashed to 1,024 rows, so two keys can share a
+-- lock, which a writer holds until its transaction ends. Later releases use writer_locks and need
+-- this table only for transactions that started before the upgrade. See enqueue.sql.
 CREATE TABLE IF NOT EXISTS outbox.key_locks (slot INT NOT NULL PRIMARY KEY)
 //
 INSERT IGNORE INTO outbox.key_locks

@@ -1,4 +1,4 @@
--- What operators did.
+-- The audit log of operator actions.
 CREATE TABLE IF NOT EXISTS outbox.audit (
   id      BIGINT       NOT NULL AUTO_INCREMENT PRIMARY KEY,
   at      DATETIME(3)  NOT NULL DEFAULT (UTC_TIMESTAMP(3)),
@@ -6,26 +6,33 @@ CREATE TABLE IF NOT EXISTS outbox.audit (
   action  VARCHAR(20)  NOT NULL,
   reason  TEXT         NOT NULL CHECK (reason <> ''),
   filter  JSON         NOT NULL,
-  request CHAR(36)     NOT NULL UNIQUE,                    -- a call whose answer was lost is sent again, and done once
-  events  INT          NOT NULL                            -- how many it changed
+  -- Identifies the call so that retrying it after a lost response doesn't repeat the action.
+  request CHAR(36)     NOT NULL UNIQUE,
+  -- The number of events that the action changed.
+  events  INT          NOT NULL
 )
 //
--- To which events.
+-- The events that each action changed.
 CREATE TABLE IF NOT EXISTS outbox.audit_events (
   event_id    CHAR(36)     NOT NULL,
-  act_id      BIGINT       NOT NULL,                       -- audit.id
-  destination VARCHAR(255) NOT NULL DEFAULT '',            -- where it was afterwards
+  -- Refers to audit.id.
+  act_id      BIGINT       NOT NULL,
+  -- The event's destination after the action.
+  destination VARCHAR(255) NOT NULL DEFAULT '',
   PRIMARY KEY (event_id, act_id, destination),
   KEY audit_act (act_id)
 )
 //
--- Signs of life: a row for each pass of a relay or a cleanup, kept for a week.
+-- Heartbeats, with one row per relay or cleanup run. Rows are kept for a week.
 CREATE TABLE IF NOT EXISTS outbox.passes (
-  id         VARCHAR(255) NOT NULL PRIMARY KEY,            -- of the invocation
+  -- Identifies the run. On Lambda, this is the invocation's request ID.
+  id         VARCHAR(255) NOT NULL PRIMARY KEY,
   kind       VARCHAR(20)  NOT NULL CHECK (kind IN ('relay', 'cleanup')),
   version    VARCHAR(255) NOT NULL,
   started_at DATETIME(3)  NOT NULL DEFAULT (UTC_TIMESTAMP(3)),
-  ended_at   DATETIME(3),                                  -- null: it is running, or it was killed
-  totals     JSON,                                         -- what it did
+  -- Null if the run is still in progress or was killed.
+  ended_at   DATETIME(3),
+  -- Counts of the work that the run performed.
+  totals     JSON,
   KEY passes_kind (kind, started_at)
 )

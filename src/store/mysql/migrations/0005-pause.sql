@@ -1,4 +1,4 @@
--- Operators can pause a destination: see functions/set_paused.sql and functions/keep_pause.sql.
+-- Lets operators pause a destination. See set_paused.sql and keep_pause.sql.
 
--- `outbox status` finds in the audit log who paused a destination.
+-- `outbox status` uses this index to find out who paused a destination.
 ALTER TABLE outbox.audit ADD KEY audit_action (action, id), ALGORITHM=INPLACE, LOCK=NONE

@@ -1,2 +1,3 @@
--- Whether the roles that all outboxes of a cluster share have privileges on this one. The outbox's own roles always have.
+-- Whether this outbox grants privileges to the roles that all outboxes in the cluster share. It
+-- always grants them to its own roles.
 ALTER TABLE outbox.meta ADD COLUMN shared_roles BOOLEAN NOT NULL DEFAULT TRUE, ALGORITHM=INSTANT

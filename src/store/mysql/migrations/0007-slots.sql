@@ -1,10 +1,11 @@
--- Numbered slots bound how many helpers run at once, and how often relays are restarted. See functions/take_slot.sql.
+-- Numbered slots limit how many helper relays run concurrently and how often relays are restarted.
+-- See take_slot.sql.
 CREATE TABLE IF NOT EXISTS outbox.slots (
-  -- 'helper' or 'restart'
+  -- Either 'helper' or 'restart'.
   kind       VARCHAR(20)  NOT NULL,
   number     INT          NOT NULL,
   holder     VARCHAR(255) NOT NULL,
-  -- This is false while the slot is only reserved for an invocation that has yet to start.
+  -- False while the slot is reserved for an invocation that hasn't started yet.
   started    BOOLEAN      NOT NULL,
   held_until DATETIME(3)  NOT NULL,
   PRIMARY KEY (kind, number)

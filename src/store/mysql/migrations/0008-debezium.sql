@@ -1,10 +1,14 @@
--- Destinations of type debezium. Both tables stay empty in an outbox that has none.
+-- Adds support for Debezium destinations. Both tables remain empty unless one is configured.
 
--- Debezium reads the inserts into this table from the binary log. Each row is deleted by the transaction that inserted it.
+-- Debezium reads this table's inserts from the binary log. Each row is deleted by the transaction
+-- that inserted it.
 CREATE TABLE IF NOT EXISTS outbox.debezium_feed (
-  -- With AUTO_INCREMENT, writers could wait for each other under some values of innodb_autoinc_lock_mode.
+  -- Use a UUID because AUTO_INCREMENT can make writers wait for each other, depending on
+  -- innodb_autoinc_lock_mode.
   id           CHAR(36)     NOT NULL PRIMARY KEY,
-  -- The topic, followed by '/traced' if there is a traceparent. Kafka Connect can omit a header only by a record's topic.
+  -- The topic, followed by '/traced' if the record has a traceparent. The suffix is required
+  -- because Kafka Connect can use only the topic to decide whether to omit a header. Shaped records
+  -- use a different suffix (see write_shaped_feed.sql).
   route        VARCHAR(300) NOT NULL,
   record_key   VARCHAR(255),
   record_value LONGTEXT     NOT NULL,
@@ -14,16 +18,18 @@ CREATE TABLE IF NOT EXISTS outbox.debezium_feed (
   traceparent  TEXT
 )
 //
--- The settings of the trigger hand_over. A deployment creates that trigger, with a generation as its argument.
+-- The settings for the hand_over trigger. A deployment creates the trigger for a specific
+-- generation, and the trigger uses only that generation's rows.
 CREATE TABLE IF NOT EXISTS outbox.debezium_destinations (
   generation VARCHAR(64)  NOT NULL,
   name       VARCHAR(255) NOT NULL,
   topic      VARCHAR(255) NOT NULL,
-  -- The CloudEvents source, or null if the payload is sent alone.
+  -- The CloudEvents source, or null to send the payload without an envelope.
   source     VARCHAR(256),
   max_bytes  INT          NOT NULL,
   PRIMARY KEY (generation, name)
 )
 //
--- When the trigger hand_over last left an event of this key to the relay. See functions/check_key_idle.sql.
+-- When the hand_over trigger last left an event with this key queued for the relay. See
+-- check_key_idle.sql.
 ALTER TABLE outbox.writer_locks ADD COLUMN queued_at DATETIME(6), ALGORITHM=INSTANT

@@ -1,1 +1,1 @@
--- Both engines share their version numbers. On MySQL this version changes nothing but the layout of functions/status.sql.
+-- This migration is empty on MySQL. It keeps the schema versions the same on both engines.

@@ -1,4 +1,5 @@
--- A destination that rejects events is told from one that is unavailable, and all relays share its limits on retries and rate.
+-- These columns distinguish a destination that's rejecting events from one that's unavailable. They
+-- also let all relays share the destination's retry and rate limits.
 ALTER TABLE outbox.destinations ADD COLUMN unavailable BOOLEAN NOT NULL DEFAULT TRUE, ALGORITHM=INSTANT
 //
 ALTER TABLE outbox.destinations ADD COLUMN recovered_at DATETIME(3) NOT NULL DEFAULT '1970-01-01', ALGORITHM=INSTANT

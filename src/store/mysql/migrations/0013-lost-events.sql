@@ -1,12 +1,15 @@
--- Where the monitor's scan for lost events goes on: see functions/find_lost_events.sql. It has at most one row.
+-- The position where the monitor resumes its scan for lost events. The table has at most one row.
+-- See find_lost_events.sql.
 CREATE TABLE IF NOT EXISTS outbox.event_scan (
   one      BOOLEAN NOT NULL DEFAULT TRUE PRIMARY KEY CHECK (one = TRUE),
-  -- Null means that the scan begins at the highest id.
+  -- If null, the scan starts at the highest ID.
   start_id CHAR(36)
 )
 //
--- A schema belongs to the whole server, so the outbox records the database that its first migration was connected to.
+-- The database that the first migration connected to. A MySQL schema belongs to the whole server,
+-- so services with different databases could otherwise share an outbox without noticing.
 ALTER TABLE outbox.meta ADD COLUMN service_database VARCHAR(64), ALGORITHM=INSTANT
 //
--- Whether a migration or relay that names another database is refused. Outboxes from before this version only warn.
+-- Whether to reject a migration or relay that specifies a different database. Outboxes created
+-- before this schema version only produce a warning.
 ALTER TABLE outbox.meta ADD COLUMN refuses_other_databases BOOLEAN NOT NULL DEFAULT FALSE, ALGORITHM=INSTANT

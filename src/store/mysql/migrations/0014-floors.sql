@@ -1,1 +1,1 @@
--- Both engines share their version numbers. This version changes only PostgreSQL.
+-- This migration is empty on MySQL. It keeps the schema versions the same on both engines.

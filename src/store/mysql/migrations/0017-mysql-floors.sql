@@ -1,5 +1,5 @@
--- While an old snapshot keeps the index records of delivered events, searches start at a floor instead of reading them again.
--- functions/renew_floor.sql and functions/raise_key_floors.sql have the rules.
+-- Floors are low-water marks that let scans skip dead index records while an old snapshot prevents
+-- InnoDB from purging them. See renew_floor.sql and raise_key_floors.sql.
 ALTER TABLE outbox.destinations ADD COLUMN floor_next_at DATETIME(3), ALGORITHM=INSTANT
 //
 ALTER TABLE outbox.destinations ADD COLUMN floors_set_at DATETIME(3), ALGORITHM=INSTANT

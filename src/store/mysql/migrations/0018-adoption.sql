@@ -1,4 +1,5 @@
--- A table of a service whose rows `outbox adopt` forwards. Every INSERT into that table takes a shared lock on its row.
+-- One row per service table that was adopted using `outbox adopt`. Each INSERT into an adopted
+-- table takes a shared lock on the table's row here. See adoption_state.sql.
 CREATE TABLE IF NOT EXISTS outbox.adoptions (
   source     VARCHAR(255) NOT NULL PRIMARY KEY,
   state      VARCHAR(20)  NOT NULL CHECK (state IN ('moving', 'forwarding', 'undone')),
@@ -7,14 +8,15 @@ CREATE TABLE IF NOT EXISTS outbox.adoptions (
   changed_at DATETIME(3)  NOT NULL DEFAULT (UTC_TIMESTAMP(3))
 )
 //
--- How far the pending rows of a table have been moved. Each step of `outbox adopt` locks this row first.
+-- The progress of each table's backfill. Each step of `outbox adopt` locks the table's row here
+-- first.
 CREATE TABLE IF NOT EXISTS outbox.adoption_moves (
   source VARCHAR(255) NOT NULL PRIMARY KEY,
   listed BIGINT,
   moved  BIGINT       NOT NULL DEFAULT 0
 )
 //
--- The keys of the pending rows that have yet to be moved, in their order.
+-- The keys of the rows that the backfill still has to send, in sending order.
 CREATE TABLE IF NOT EXISTS outbox.pending_rows (
   source   VARCHAR(255) NOT NULL,
   position BIGINT       NOT NULL,
@@ -22,7 +24,8 @@ CREATE TABLE IF NOT EXISTS outbox.pending_rows (
   PRIMARY KEY (source, position)
 )
 //
--- The rows that were inserted during a move. No value is checked, because no row may fail the service's INSERT.
+-- The rows that services inserted during a backfill. The mapped columns have no constraints so that
+-- an invalid value can't fail the service's INSERT.
 CREATE TABLE IF NOT EXISTS outbox.held_rows (
   source          VARCHAR(255) NOT NULL,
   position        BIGINT       NOT NULL AUTO_INCREMENT,
@@ -47,7 +50,7 @@ CREATE TABLE IF NOT EXISTS outbox.held_rows (
   KEY held_rows_source_id (source_id(100))
 )
 //
--- The rows of adopted tables that `events` would refuse.
+-- Rows from adopted tables that couldn't be converted to events.
 CREATE TABLE IF NOT EXISTS outbox.refused_rows (
   id              BIGINT       NOT NULL AUTO_INCREMENT PRIMARY KEY,
   source          VARCHAR(255) NOT NULL,

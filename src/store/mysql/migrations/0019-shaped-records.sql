@@ -1,4 +1,5 @@
--- A destination with mapped headers, bytes or tombstones needs these columns. Other records leave them null.
+-- Columns for shaped records, which destinations use for mapped headers, binary values or
+-- tombstones. They're null for other records.
 ALTER TABLE outbox.debezium_feed ADD COLUMN record_bytes LONGBLOB, ALGORITHM=INSTANT
 //
 ALTER TABLE outbox.debezium_feed ADD COLUMN header_1 TEXT, ALGORITHM=INSTANT

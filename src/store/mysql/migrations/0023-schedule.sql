@@ -1,10 +1,12 @@
--- The relay's schedule, by which `outbox status` decides whether a pass is overdue.
+-- The relay's schedule. `outbox status` uses it to decide whether a run is overdue.
 ALTER TABLE outbox.meta ADD COLUMN profile VARCHAR(32), ALGORITHM=INSTANT
 //
 ALTER TABLE outbox.meta ADD COLUMN tick_seconds INT, ALGORITHM=INSTANT
 //
--- A deployment of 0.2.0 to 0.4.2 creates a Debezium trigger that calls one of these, even if upgrades have skipped its release.
--- They keep INSERTs working then, and leave each event to the relay. A database that has the original procedures keeps them.
+-- Deploying a release from 0.2.0 to 0.4.2 creates a Debezium trigger that calls one of these
+-- procedures, even if that release's routines were never installed. These empty versions keep
+-- inserts working and leave each event queued for the relay. If the original procedures exist, they
+-- aren't replaced.
 CREATE PROCEDURE outbox.hand_over_event(p_generation TEXT, p_id TEXT, p_type TEXT, p_key TEXT)
 BEGIN
 END

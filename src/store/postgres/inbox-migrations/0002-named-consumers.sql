@@ -1,16 +1,19 @@
--- Records which events each named consumer has handled. A row is written in the transaction that has the effect.
--- The table "inbox" keeps its key, and remains the inbox of one consumer without a name.
+-- Records the events that each named consumer has handled. Each row is written in the same
+-- transaction as the handler's changes. The original inbox table keeps its primary key and
+-- continues to serve one unnamed consumer.
 CREATE TABLE inbox_events (
   consumer   text        NOT NULL,
   event_id   text        NOT NULL,
-  replay_id  text        NOT NULL DEFAULT '',  -- Set for a replay that is meant to take effect again.
+  -- Set only for a replay that should be handled even if the event was handled before.
+  replay_id  text        NOT NULL DEFAULT '',
   handled_at timestamptz NOT NULL DEFAULT now(),
   PRIMARY KEY (consumer, event_id, replay_id)
 );
 
--- The queue that delivered the event, if known. It reveals two consumers that share the unnamed inbox.
+-- The queue that delivered the event, if known. It's used to detect two consumers sharing the
+-- unnamed inbox.
 ALTER TABLE inbox ADD COLUMN queue_arn text;
 
--- Pruning finds the oldest rows through these indexes.
+-- Pruning uses these indexes to find the oldest rows.
 CREATE INDEX inbox_events_handled_at ON inbox_events (consumer, handled_at);
 CREATE INDEX CONCURRENTLY inbox_handled_at ON inbox (handled_at);

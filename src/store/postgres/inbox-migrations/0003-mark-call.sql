@@ -1,5 +1,8 @@
--- Remembers, until the transaction ends, which call wrote its latest record. Returns the call's id.
--- RDS Proxy pins a session that calls set_config itself, but it does not look inside a function.
+-- Stores the ID of the call that wrote the transaction's latest inbox record, and returns that ID.
+-- The setting lasts until the transaction ends, which lets a retried call recognize its own record.
+--
+-- RDS Proxy pins a session that calls set_config() directly, but it doesn't inspect function
+-- bodies.
 CREATE OR REPLACE FUNCTION inbox_mark_call(p_call_id text)
 RETURNS text
 LANGUAGE sql

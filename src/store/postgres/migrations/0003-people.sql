@@ -1,4 +1,4 @@
--- What operators did.
+-- The audit log of operator actions.
 CREATE TABLE audit (
   id        bigint      NOT NULL GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   at        timestamptz NOT NULL DEFAULT now(),
@@ -6,19 +6,24 @@ CREATE TABLE audit (
   action    text        NOT NULL,
   reason    text        NOT NULL CHECK (reason <> ''),
   filter    json        NOT NULL,
-  request   uuid        NOT NULL UNIQUE,                  -- a call whose answer was lost is sent again, and done once
+  -- Identifies the call so that retrying it after a lost response doesn't repeat the action.
+  request   uuid        NOT NULL UNIQUE,
   event_ids    uuid[]   NOT NULL,
-  destinations text[]   COLLATE "C",                      -- of each of these events, where it was afterwards
+  -- The destination of each event in event_ids after the action.
+  destinations text[]   COLLATE "C",
   events       integer  NOT NULL GENERATED ALWAYS AS (cardinality(event_ids)) STORED
 );
 CREATE INDEX audit_events ON audit USING gin (event_ids);
 
--- Signs of life: a row for each pass of a relay or a cleanup, kept for a week.
+-- Heartbeats, with one row per relay or cleanup run. Rows are kept for a week.
 CREATE TABLE passes (
-  id         text        NOT NULL PRIMARY KEY,            -- of the invocation
+  -- Identifies the run. On Lambda, this is the invocation's request ID.
+  id         text        NOT NULL PRIMARY KEY,
   kind       text        NOT NULL CHECK (kind IN ('relay', 'cleanup')),
   version    text        NOT NULL,
   started_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-  ended_at   timestamptz,                                 -- null: it is running, or it was killed
-  totals     json                                         -- what it did
+  -- Null if the run is still in progress or was killed.
+  ended_at   timestamptz,
+  -- Counts of the work that the run performed.
+  totals     json
 );

@@ -1,7 +1,9 @@
--- Writers lock an ordering key by inserting it here: see functions/lock_keys.sql. No row is ever visible to another transaction.
+-- While a bulk writer is active, writers lock an ordering key by inserting a row here and
+-- immediately deleting it, so other transactions never see the row. See lock_ordering_keys.sql and
+-- lock_key_rows.sql.
 --
--- The table is unlogged, so it writes no WAL and no publication includes it.
--- Vacuum must not truncate it, because truncation takes an exclusive lock that every writer would wait for.
+-- The table is unlogged to keep it out of the WAL and publications. Vacuum must not truncate it.
+-- Truncation takes an exclusive lock, which would block writers.
 CREATE UNLOGGED TABLE key_locks (
   ordering_key text COLLATE "C" NOT NULL PRIMARY KEY
 ) WITH (

@@ -1,8 +1,9 @@
--- Operators can pause a destination.
+-- Lets operators pause a destination.
 --
--- An operator's pause is stored like the pause after an outage, but lasts until 9999-01-01, so relays of every release respect
--- it. This trigger keeps it when a late settlement or a `send` writes to the row. Only set_paused() ends it: nothing else clears
--- error_code.
+-- A pause is stored as a backoff that lasts until 9999-01-01, so relays from every release respect
+-- it. This trigger preserves the pause if a late settlement or an operator's retry updates the row.
+-- To bypass the trigger, an update must clear error_code. set_paused() does this to end a pause,
+-- and replace_errors() does it temporarily to replace the reason.
 CREATE FUNCTION keep_pause()
 RETURNS trigger
 LANGUAGE plpgsql
@@ -20,8 +21,8 @@ FOR EACH ROW
 WHEN (OLD.paused_until = '9999-01-01 UTC' AND NEW.error_code IS NOT NULL)
 EXECUTE FUNCTION keep_pause();
 
--- The pause also holds under session_replication_role = replica.
+-- Preserve the pause even if session_replication_role is set to replica.
 ALTER TABLE destinations ENABLE ALWAYS TRIGGER keep_pause;
 
--- `outbox status` finds in the audit log who paused a destination.
+-- `outbox status` uses this index to find out who paused a destination.
 CREATE INDEX audit_action ON audit (action, id);

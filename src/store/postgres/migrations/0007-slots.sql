@@ -1,10 +1,11 @@
--- Numbered slots bound how many helpers run at once, and how often relays are restarted. See functions/take_slot.sql.
+-- Numbered slots limit how many helper relays run concurrently and how often relays are restarted.
+-- See take_slot.sql.
 CREATE TABLE slots (
-  -- 'helper' or 'restart'
+  -- Either 'helper' or 'restart'.
   kind       text        NOT NULL,
   number     integer     NOT NULL,
   holder     text        NOT NULL,
-  -- This is false while the slot is only reserved for an invocation that has yet to start.
+  -- False while the slot is reserved for an invocation that hasn't started yet.
   started    boolean     NOT NULL,
   held_until timestamptz NOT NULL,
   PRIMARY KEY (kind, number)

@@ -1,2 +1,3 @@
--- This version changes only functions: take() reads the reroute horizon in the snapshot in which it chooses events.
--- The record of this file keeps an earlier release's migrator from restoring its own functions.
+-- This migration changes no tables. In this version, claims started reading the reroute horizon and
+-- selecting events in the same snapshot. Recording the migration prevents an earlier release from
+-- reinstalling its own functions.

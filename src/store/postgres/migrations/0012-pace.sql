@@ -1,4 +1,5 @@
--- A destination that rejects events is told from one that is unavailable, and all relays share its limits on retries and rate.
+-- These columns distinguish a destination that's rejecting events from one that's unavailable. They
+-- also let all relays share the destination's retry and rate limits.
 ALTER TABLE destinations ADD COLUMN unavailable boolean NOT NULL DEFAULT true;
 ALTER TABLE destinations ADD COLUMN recovered_at timestamptz NOT NULL DEFAULT '-infinity';
 ALTER TABLE destinations ADD COLUMN rejections integer NOT NULL DEFAULT 0;

@@ -1,6 +1,7 @@
--- Where the monitor's scan for lost events goes on: see functions/find_lost_events.sql. It has at most one row.
+-- The position where the monitor resumes its scan for lost events. The table has at most one row.
+-- See find_lost_events.sql.
 CREATE TABLE event_scan (
   one      boolean NOT NULL DEFAULT true PRIMARY KEY CHECK (one),
-  -- Null means that the scan begins at the highest id.
+  -- If null, the scan starts at the highest ID.
   start_id uuid
 );

@@ -1,2 +1,3 @@
--- An event whose seq was drawn without the lock of its key cannot be a floor. See functions/raise_key_floors.sql.
+-- Marks events whose seq was allocated without locking their ordering key. Such an event can't be
+-- used to raise the key's floor. See raise_key_floors.sql.
 ALTER TABLE queue ADD COLUMN requeued boolean NOT NULL DEFAULT false;

@@ -1,1 +1,1 @@
--- Both engines share their version numbers. On PostgreSQL this version changes nothing.
+-- This migration is empty on PostgreSQL. It keeps the schema versions the same on both engines.

@@ -1,4 +1,4 @@
--- A table of a service whose rows `outbox adopt` forwards.
+-- One row per service table that was adopted using `outbox adopt`.
 CREATE TABLE adoptions (
   source     text        NOT NULL PRIMARY KEY,
   state      text        NOT NULL CHECK (state IN ('moving', 'forwarding', 'undone')),
@@ -7,14 +7,15 @@ CREATE TABLE adoptions (
   changed_at timestamptz NOT NULL DEFAULT now()
 );
 
--- How far the pending rows of a table have been moved. Each step of `outbox adopt` locks this row first.
+-- The progress of each table's backfill. Each step of `outbox adopt` locks the table's row here
+-- first.
 CREATE TABLE adoption_moves (
   source text   NOT NULL PRIMARY KEY,
   listed bigint,
   moved  bigint NOT NULL DEFAULT 0
 );
 
--- The keys of the pending rows that have yet to be moved, in their order.
+-- The keys of the rows that the backfill still has to send, in sending order.
 CREATE TABLE pending_rows (
   source   text   NOT NULL,
   position bigint NOT NULL,
@@ -22,7 +23,8 @@ CREATE TABLE pending_rows (
   PRIMARY KEY (source, position)
 );
 
--- The rows that were inserted during a move. No value is checked, because no row may fail the service's INSERT.
+-- The rows that services inserted during a backfill. The mapped columns have no constraints so that
+-- an invalid value can't fail the service's INSERT.
 CREATE TABLE held_rows (
   source          text        NOT NULL,
   position        bigint      NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -44,10 +46,11 @@ CREATE TABLE held_rows (
   source_row      text,
   PRIMARY KEY (source, position)
 );
--- A B-tree would refuse a long id.
+-- Use a hash index because a long ID could exceed the size limit for a B-tree entry.
 CREATE INDEX held_rows_source_id ON held_rows USING hash (source_id);
 
--- The rows of adopted tables that `events` would refuse. The functions of adoption also pass rows around in this type.
+-- Rows from adopted tables that couldn't be converted to events. The adoption functions also use
+-- this row type to pass rows to each other.
 CREATE TABLE refused_rows (
   id              bigint      NOT NULL GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   source          text        NOT NULL,
@@ -70,5 +73,6 @@ CREATE TABLE refused_rows (
 );
 CREATE INDEX refused_rows_event ON refused_rows (event_id);
 
--- Keeps the result of lastval() for a service: see functions/forward_row.sql. It may have any value.
+-- forward_row() uses this sequence to restore the result of lastval() for the service. Its stored
+-- value doesn't matter.
 CREATE SEQUENCE kept_lastval AS bigint MINVALUE -9223372036854775808 CYCLE;

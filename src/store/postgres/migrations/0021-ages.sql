@@ -1,2 +1,3 @@
--- The monitor finds the oldest event of each queue without reading the others. No claim can use an index with this condition.
+-- Lets the monitor find each queue's oldest event without scanning the queue. Claims don't filter
+-- on acknowledged, so the planner can't choose this index for them.
 CREATE INDEX CONCURRENTLY queue_age ON queue (destination, failed_at, due_at) WHERE NOT acknowledged;

@@ -1,3 +1,3 @@
--- The relay's schedule, by which `outbox status` decides whether a pass is overdue.
+-- The relay's schedule. `outbox status` uses it to decide whether a run is overdue.
 ALTER TABLE meta ADD COLUMN profile text;
 ALTER TABLE meta ADD COLUMN tick_seconds integer;

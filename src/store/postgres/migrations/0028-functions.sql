@@ -1,1 +1,2 @@
--- This version changes no table. Its record keeps an earlier release's migrator from restoring its own functions.
+-- This migration changes no tables. Recording it prevents an earlier release from reinstalling its
+-- own functions.

@@ -1,4 +1,5 @@
--- Converts an ISO time to UTC, or returns NULL if it is none. A time without an offset is in UTC already.
+-- Converts an ISO 8601 timestamp to UTC, or returns null if the text isn't a valid timestamp. A
+-- timestamp without an offset is interpreted as UTC.
 CREATE FUNCTION outbox.parse_time(p_text LONGTEXT)
 RETURNS DATETIME(3)
 NO SQL
@@ -10,7 +11,7 @@ BEGIN
     RETURN NULL;
   END IF;
 
-  -- MySQL would convert a time with an offset to the session's zone.
+  -- Apply the offset separately. Otherwise, MySQL would convert to the session's time zone.
   IF p_text LIKE '%:%+__:__' OR p_text LIKE '%:%-__:__' THEN
     SET v_time = LEFT(p_text, CHAR_LENGTH(p_text) - 6);
     RETURN CONVERT_TZ(v_time, RIGHT(p_text, 6), '+00:00');

@@ -1,7 +1,8 @@
--- Returns the event id for a row of an adopted table. A UUID stays as it is, and any other id gives a UUID of version 8.
--- A row without an id gets a random one.
+-- Returns the event ID for a row in an adopted table. A UUID is used as is, and any other ID is
+-- hashed to a version 8 UUID. A row without an ID gets a random UUID.
 --
--- The hash covers the content too, because a table reuses its ids after TRUNCATE, and consumers would skip those events.
+-- The hash includes the row's content because a table can reuse its IDs after TRUNCATE. Consumers
+-- would otherwise skip the new events as duplicates.
 CREATE FUNCTION outbox.adopted_event_id(p_source VARCHAR(255), p_source_id LONGTEXT, p_event_type LONGTEXT, p_payload LONGTEXT)
 RETURNS CHAR(36)
 NO SQL
@@ -12,7 +13,7 @@ BEGIN
     RETURN BIN_TO_UUID(UUID_TO_BIN(p_source_id));
   END IF;
 
-  -- The parts are hashed one by one, because together they might exceed max_allowed_packet.
+  -- Hash the parts separately because their combined size could exceed max_allowed_packet.
   SET v_hash = SHA2(CONCAT_WS(' ', p_source, SHA2(p_source_id, 256), SHA2(p_event_type, 256), SHA2(p_payload, 256)), 256);
   IF p_source_id IS NULL THEN
     SET v_hash = HEX(RANDOM_BYTES(32));

@@ -1,4 +1,6 @@
--- Adds the header source-id to a JSON object, whose own text stays as it is. Of two equal names, readers take the last.
+-- Appends the source-id header to a JSON object without reformatting the existing text. If the
+-- object already has that header, readers use the last occurrence. If p_source_id is null, no
+-- header is added.
 CREATE FUNCTION outbox.adopted_headers(p_headers LONGTEXT, p_source_id LONGTEXT)
 RETURNS LONGTEXT
 NO SQL

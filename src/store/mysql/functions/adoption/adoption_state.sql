@@ -1,14 +1,18 @@
--- Tells a trigger on an adopted table what to do: 'moving', 'forwarding', or nothing if its revision is not the current one.
+-- Returns the state that a trigger on an adopted table should act on: 'moving' during the backfill
+-- and 'forwarding' afterward. Returns null if the trigger's revision isn't current or the adoption
+-- was undone.
 --
--- MySQL cannot replace a trigger in one statement, so `outbox adopt` creates the new one and then switches this row. The shared
--- lock reads the latest state whatever the snapshot, and makes the switch wait for the transactions that saw the earlier one.
+-- MySQL can't replace a trigger atomically, so `outbox adopt` creates the new trigger and then
+-- updates the adoptions row to activate it. FOR SHARE reads the latest state regardless of the
+-- snapshot. It also makes that update wait for transactions that saw the previous state.
 CREATE FUNCTION outbox.adoption_state(p_source VARCHAR(255), p_revision VARCHAR(64))
 RETURNS VARCHAR(20)
 READS SQL DATA
 BEGIN
   DECLARE v_state VARCHAR(20);
   DECLARE table_newer_than_snapshot CONDITION FOR 1412;
-  -- A missing row or a transaction from before the migration must neither lose the event nor fail.
+  -- If the adoptions row is missing or the snapshot is older than its table, forward the event
+  -- instead of losing it or failing the service's INSERT.
   DECLARE EXIT HANDLER FOR NOT FOUND, table_newer_than_snapshot RETURN 'forwarding';
 
   SELECT IF(revision = p_revision AND state <> 'undone', state, NULL)

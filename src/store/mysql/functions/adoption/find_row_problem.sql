@@ -1,4 +1,6 @@
--- Returns why events would refuse a row of an adopted table, or NULL. The reason begins with a column, and quotes no value.
+-- Returns the reason that a row from an adopted table is invalid, or null if it's valid. Conflicts
+-- with existing events aren't checked. The reason starts with a column name and never quotes a
+-- value.
 CREATE FUNCTION outbox.find_row_problem(
   p_source_id LONGTEXT,
   p_event_type LONGTEXT,

@@ -1,4 +1,8 @@
--- Forwards a new row of an adopted table. Installed triggers go on calling the routine of their release, which stays installed.
+-- Forwards a new row from an adopted table. Returns 'held', the result of send_row(), or null if
+-- the calling trigger is inactive (see adoption_state.sql).
+--
+-- After an upgrade, existing triggers continue to call their own release's version of this
+-- function, which remains installed.
 CREATE FUNCTION outbox.forward_row(
   p_revision VARCHAR(64),
   p_source VARCHAR(255),
@@ -27,7 +31,7 @@ BEGIN
   END IF;
 
   IF v_state = 'moving' THEN
-    -- The row must not overtake the pending rows of its key.
+    -- Hold the row during a backfill so that it can't overtake pending rows with the same key.
     IF p_ordering_key IS NOT NULL THEN
       INSERT INTO held_rows (
         source, source_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers,
@@ -40,7 +44,7 @@ BEGIN
       RETURN 'held';
     END IF;
 
-    -- The move must not take this row for a pending one.
+    -- Record the row as sent so that the backfill doesn't treat it as pending.
     INSERT INTO held_rows (source, source_id, is_sent)
     VALUES (p_source, p_source_id, TRUE);
   END IF;

@@ -1,7 +1,11 @@
--- Writes the event for a row of an adopted table, or stores the row as refused. Returns 'sent', 'duplicate' or the reason.
+-- Writes the event for a row from an adopted table. If the row is invalid, it's stored in
+-- refused_rows instead, unless it's already there. Returns 'sent', 'duplicate' or the reason that
+-- the row is invalid. If p_reason is set, the row is treated as invalid without being checked.
 --
--- p_origin is 'new' for a row that was just inserted, 'pending' for one that is being moved and may have been sent before, and
--- 'refused' for one that is stored already. A p_reason refuses the row without a check.
+-- p_origin specifies where the row came from:
+--   new       It was just inserted, or it was held during a backfill.
+--   pending   It's being backfilled and might have been sent before.
+--   refused   It's already stored in refused_rows.
 CREATE FUNCTION outbox.send_row(
   p_origin VARCHAR(20),
   p_event_id CHAR(36),
@@ -57,7 +61,8 @@ BEGIN
       RETURN 'sent';
     END;
 
-    -- The other event may be newer than the snapshot, so it is read with a lock. A search for an absent row would lock a gap.
+    -- Use locking reads because the conflicting event might be newer than the snapshot. Read only
+    -- after a conflict because searching for a missing row locks a gap.
     SET v_has_same_key = FALSE;
     IF p_idempotency_key IS NOT NULL THEN
       SELECT COUNT(*) > 0, MAX((event_type, payload, aggregate_id, destination) <=> (
@@ -78,7 +83,8 @@ BEGIN
     END IF;
 
     IF p_origin = 'new' AND NOT v_has_same_key AND NOT REPLACE(v_id, '-', '') <=> REPLACE(LOWER(p_source_id), '-', '') THEN
-      -- The table has reused an id that is no UUID, so this is another event with the same content.
+      -- The table reused an ID that isn't a UUID, so this is a separate event with the same
+      -- content. Retry with a random ID.
       SET v_id = adopted_event_id(p_source, NULL, NULL, NULL);
     ELSEIF v_has_same_content THEN
       RETURN 'duplicate';

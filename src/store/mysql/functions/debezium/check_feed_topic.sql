@@ -1,8 +1,9 @@
--- Refuses a record for a topic that no destination has, because the connector publishes to whatever topic a record names.
--- It is a trigger so that it also holds for the routines of earlier releases, which cannot be replaced.
+-- Rejects a record unless its topic belongs to a destination. The connector would otherwise publish
+-- to any topic that a record specifies. This check is a trigger so that it also applies to routines
+-- from earlier releases, which can't be replaced.
 --
--- The name of the heartbeat's topic ends with that of the connector, which the database does not know. Such a record must
--- therefore be empty.
+-- The heartbeat topic is an exception because it ends with the connector's name, which the database
+-- doesn't know. Heartbeat records must therefore be empty.
 CREATE TRIGGER outbox.check_feed_topic BEFORE INSERT ON outbox.debezium_feed FOR EACH ROW
 BEGIN
   DECLARE c_heartbeat_prefix VARCHAR(30) DEFAULT '__debezium-heartbeat.';
@@ -15,8 +16,9 @@ BEGIN
   DECLARE v_is_allowed BOOLEAN;
   DECLARE v_message VARCHAR(128);
 
-  -- The trigger hand_over found the topic in both of these tables. A deployment waits for open writers between its changes to
-  -- the one and the other, so one of them still has the topic, and a service's INSERT never fails here.
+  -- Accept a topic from either table so that a service's INSERT never fails here. The hand_over
+  -- trigger found the topic in both. A deployment waits for open write transactions between
+  -- changing one table and the other, so at least one still has the topic.
   SELECT COUNT(*) > 0
   INTO v_is_allowed
   FROM debezium_destinations settings
@@ -37,7 +39,7 @@ BEGIN
   END IF;
 
   IF v_is_allowed IS NOT TRUE THEN
-    -- MySQL allows no message longer than 128 characters.
+    -- Truncate the topic because MySQL limits the message to 128 characters.
     SET v_message = CONCAT(
       'no Debezium destination has the topic "', LEFT(COALESCE(v_topic, ''), 45), '": run the migration with this configuration'
     );

@@ -1,7 +1,9 @@
--- Sets p_idle if no earlier event of a key can be waiting for Debezium. The caller holds the key's lock.
+-- Sets p_idle to true if no earlier event with the same key can be waiting for a Debezium
+-- destination. The caller must hold the lock for the ordering key.
 --
--- The snapshot may be older than that lock, and a locking read of the queue would block others. So a writer that leaves an event
--- queued changes queued_at in the key's lock row. If the snapshot has the current value, it has all those events too.
+-- The snapshot might be older than that lock, but a locking read of the queue would block other
+-- transactions. Instead, a writer that leaves an event queued changes queued_at in the key's lock
+-- row. A snapshot that has the current queued_at therefore also includes all of those events.
 CREATE PROCEDURE outbox.check_key_idle(p_generation VARCHAR(64), p_id CHAR(36), p_key VARCHAR(255), OUT p_idle BOOLEAN)
 MODIFIES SQL DATA
 BEGIN
@@ -16,7 +18,8 @@ BEGIN
     AND lock_key = p_key
     AND is_lock = TRUE;
 
-  -- An UPDATE reads the current row. SELECT ... FOR UPDATE would too, but asks for the privileges of the service.
+  -- Use an UPDATE to compare the snapshot's value with the current row. SELECT ... FOR UPDATE would
+  -- check the service's privileges instead of the definer's.
   UPDATE writer_locks FORCE INDEX (PRIMARY)
   SET queued_at = COALESCE(queued_at, UTC_TIMESTAMP(6)) + INTERVAL 1 MICROSECOND
   WHERE bucket = v_bucket
@@ -27,8 +30,9 @@ BEGIN
 
   SET p_idle = ROW_COUNT() = 0;
 
-  -- Once this transaction has changed the row, the comparison above always passes. But then it has left an event of its own in
-  -- one of these queues, which is why all of them count. '' is the queue of unrouted events.
+  -- Check every queue that the trigger serves, as well as '', the unrouted queue. After this
+  -- transaction changes the lock row, the comparison above always passes. In that case, the
+  -- transaction has left one of its own events in one of these queues, and this query finds it.
   SELECT p_idle AND COUNT(*) = 0
   INTO p_idle
   FROM (
@@ -38,7 +42,8 @@ BEGIN
   ) watched
   WHERE (
     SELECT 1
-    FROM queue earlier FORCE INDEX (queue_key) -- Statistics of an empty queue would suggest a scan.
+    -- Force the index because statistics from an empty queue would favor a scan.
+    FROM queue earlier FORCE INDEX (queue_key)
     WHERE earlier.destination = watched.name
       AND earlier.ordering_key = p_key
       AND earlier.event_id <> p_id

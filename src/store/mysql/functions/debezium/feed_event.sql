@@ -1,5 +1,6 @@
--- Writes an event to the feed as the same record that the relay would write, and sets p_written. It writes nothing if the event
--- is too large or too unusual to be encoded here. p_source is null if the payload is sent alone.
+-- Writes an event to the Debezium feed, producing the same record as the relay would, and sets
+-- p_written to true. If the event is too large or can't be encoded in SQL, nothing is written. If
+-- p_source is null, the payload is sent without a CloudEvents envelope.
 CREATE PROCEDURE outbox.feed_event(
   p_id CHAR(36),
   p_topic VARCHAR(255),
@@ -10,7 +11,7 @@ CREATE PROCEDURE outbox.feed_event(
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_max_payload_bytes INT DEFAULT 48000;
-  -- This covers the event's id, the names of the record's headers, and Kafka's framing.
+  -- Allows for the event ID, the record header names and Kafka framing.
   DECLARE c_overhead_bytes INT DEFAULT 300;
   DECLARE c_traceparent VARCHAR(20) DEFAULT ',"traceparent":"';
 
@@ -33,7 +34,8 @@ BEGIN
   FROM events event
   WHERE event.id = p_id;
 
-  -- Without a strict sql_mode, a date can have zero parts.
+  -- Without a strict sql_mode, created_at can have a zero month or day. Leave such events to the
+  -- relay.
   SET p_written = v_value IS NOT NULL AND v_attributes IS NOT NULL AND v_time >= '1970' AND v_time NOT LIKE '%-00%';
 
   IF LOCATE(c_traceparent, v_attributes) > 0 THEN
@@ -42,7 +44,7 @@ BEGIN
 
   IF p_source IS NOT NULL THEN
     SET v_content_type = 'application/cloudevents+json; charset=UTF-8';
-    -- CONCAT_WS leaves out a member whose value is null.
+    -- CONCAT_WS() skips null arguments, which omits the fields that have no value.
     SET v_value = CONCAT_WS(
       '',
       CONCAT('{"specversion":"1.0","id":', JSON_QUOTE(p_id)),

@@ -1,8 +1,11 @@
--- Hands a new event to Debezium in the transaction that writes it: the event leaves its queue and gets a receipt, as if a relay
--- had delivered it. Whatever this procedure skips stays queued for the relay.
+-- Hands a new event over to Debezium within the writer's transaction. An event that's handed over
+-- leaves its queue and gets a receipt, as if a relay had delivered it. A skipped event remains
+-- queued for the relay.
 --
--- Its trigger, hand_over, exists only while a destination has the type debezium. It fires after the trigger enqueue, which has
--- locked the ordering key and queued the event. Only rows of this transaction are changed, by primary key, so no gap is locked.
+-- The hand_over trigger, which calls this procedure, is installed only if a deployment has a
+-- Debezium destination. It fires after the enqueue trigger has locked the ordering key and queued
+-- the event. To avoid gap locks, this procedure changes only rows that the transaction already
+-- holds, and finds them by primary key.
 CREATE PROCEDURE outbox.hand_over_event(p_generation VARCHAR(64), p_id CHAR(36), p_type VARCHAR(255), p_key VARCHAR(255))
 MODIFIES SQL DATA
 BEGIN
@@ -20,7 +23,8 @@ BEGIN
       settings.topic,
       settings.source,
       settings.max_bytes,
-      -- A deployment of an earlier release changes `configured` and `target`, but does not know this trigger.
+      -- Check the configured and target columns because deploying an earlier release updates them
+      -- without updating the hand_over trigger.
       destination_mode(destination.failures, destination.paused_until, destination.error_code) = 'up'
         AND destination.configured
         AND destination.target = CONCAT('debezium:', settings.topic)
@@ -31,14 +35,16 @@ BEGIN
     LEFT JOIN destinations destination
       ON destination.name = settings.name
     WHERE queued.event_id = p_id
-      AND queued.due_at = UTC_TIMESTAMP(3) -- This statement queued it, and not for later.
+      -- Match only rows that the current statement queued and that aren't scheduled.
+      AND queued.due_at = UTC_TIMESTAMP(3)
       AND (settings.name IS NOT NULL OR queued.destination = '');
 
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_is_done = TRUE;
-  -- A transaction that began before the upgrade from 0.1.0 cannot update writer_locks.
+  -- A transaction that started before the upgrade from 0.1.0 can't update writer_locks.
   DECLARE EXIT HANDLER FOR table_newer_than_snapshot BEGIN END;
 
-  -- Without the Performance Schema nobody hands over, so nothing needs to be recorded either.
+  -- If the Performance Schema is disabled, no transaction can hand over events, so there's no need
+  -- to update queued_at either.
   IF @@performance_schema THEN
     SET v_may_hand_over = may_hand_over(p_generation);
     SET v_is_left_queued = NOT v_may_hand_over;
@@ -72,7 +78,8 @@ BEGIN
         VALUES (
           p_id,
           v_destination,
-          -- A replay follows these times, and UTC_TIMESTAMP is from before the wait for the key.
+          -- Use the actual time because replays follow the order of the receipts. UTC_TIMESTAMP()
+          -- is fixed at the start of the statement, before any wait for the ordering key.
           UTC_TIMESTAMP(6) + INTERVAL TIMESTAMPDIFF(MICROSECOND, NOW(6), SYSDATE(6)) MICROSECOND,
           'delivered',
           1,
@@ -87,7 +94,8 @@ BEGIN
     END LOOP;
   END IF;
 
-  -- This tells check_key_idle() that older snapshots lack an event. The time always grows, even if the clock does not.
+  -- Change queued_at so that check_key_idle() can detect a snapshot that's missing this event. The
+  -- value always increases, even if the clock doesn't.
   IF v_is_left_queued AND p_key IS NOT NULL THEN
     UPDATE writer_locks FORCE INDEX (PRIMARY)
     SET queued_at = GREATEST(UTC_TIMESTAMP(6), COALESCE(queued_at + INTERVAL 1 MICROSECOND, UTC_TIMESTAMP(6)))

@@ -1,6 +1,9 @@
--- Returns an event's headers as CloudEvents attributes, such as ,"xtenant":"a". The rules are those of reduceHeaders() in
--- src/destinations/shared. It returns null for what only the relay can encode: an escape, a character outside of printable
--- ASCII, a name that begins with a digit, or a header that would be dropped.
+-- Returns an event's headers as CloudEvents attributes, such as ,"xtenant":"a". It follows the same
+-- rules as reduceHeaders() in src/destinations/shared.
+--
+-- Returns null if only the relay can encode the headers. This applies to escape sequences,
+-- characters outside printable ASCII, values that aren't strings, names that start with a digit and
+-- headers that would be dropped.
 CREATE FUNCTION outbox.header_attributes(p_headers TEXT)
 RETURNS TEXT
 DETERMINISTIC NO SQL
@@ -14,7 +17,8 @@ BEGIN
     RETURN NULL;
   END IF;
 
-  -- MySQL's JSON functions would sort the headers. Without escapes, each string header ends at its fourth quote.
+  -- Parse the text directly because MySQL's JSON functions would reorder the headers. There are no
+  -- escape sequences, so each header with a string value ends at its fourth quotation mark.
   WHILE LOCATE('"', v_rest) > 0 DO
     SET v_header = SUBSTRING_INDEX(v_rest, '"', 4);
     SET v_rest = SUBSTRING(v_rest, CHAR_LENGTH(v_header) + 2);

@@ -1,4 +1,5 @@
--- Returns whether Debezium can read this session's changes. If not, a record in the feed would be lost.
+-- Returns whether this session writes full rows to the binary log. Otherwise, Debezium can't read
+-- the session's changes, so any record written to the feed would be lost.
 CREATE FUNCTION outbox.logs_full_rows()
 RETURNS BOOLEAN
 NO SQL

@@ -1,15 +1,18 @@
--- Returns whether the current transaction may hand its events to Debezium.
+-- Returns whether the current transaction can hand its events over to Debezium.
 --
--- Under SERIALIZABLE, every read would lock rows and gaps. Only the Performance Schema knows the level, because
--- @@transaction_isolation misses one that was set for a single transaction, as most drivers do.
+-- SERIALIZABLE transactions are excluded because every read would lock rows and gaps. The isolation
+-- level comes from the Performance Schema because @@transaction_isolation doesn't reflect a level
+-- set for a single transaction, which is how most drivers set it.
 --
--- MySQL writes an XA transaction to the binary log at XA PREPARE, so Debezium would publish its events even after XA ROLLBACK.
+-- XA transactions are also excluded. MySQL writes them to the binary log at XA PREPARE, so Debezium
+-- would publish their events even after XA ROLLBACK.
 CREATE FUNCTION outbox.may_hand_over(p_generation VARCHAR(64))
 RETURNS BOOLEAN
 READS SQL DATA
 BEGIN
-  -- Ten seconds bound how long a snapshot can miss a pause or a replay. They also leave a long import to the relay: each event
-  -- steps over the queue rows of its key that the transaction has deleted.
+  -- Stop handing over after ten seconds to limit how long a snapshot can miss a pause or a replay.
+  -- This also leaves the rest of a long import to the relay. Each event has to skip the queue rows
+  -- that this transaction deleted for the same key, so the work would keep growing.
   DECLARE c_max_age_picoseconds BIGINT DEFAULT 10000000000000;
 
   DECLARE v_thread BIGINT UNSIGNED DEFAULT PS_CURRENT_THREAD_ID();
@@ -27,7 +30,8 @@ BEGIN
     AND own.isolation_level IN ('READ COMMITTED', 'REPEATABLE READ')
     AND own.timer_wait < c_max_age_picoseconds;
 
-  -- The settings are stored after the trigger is created, so a snapshot that has them also has every event from before it.
+  -- Check that the snapshot includes this generation's settings. They're stored after the trigger
+  -- is created, so such a snapshot also includes every event written before the trigger existed.
   IF v_allowed THEN
     SELECT COUNT(*) > 0
     INTO v_allowed

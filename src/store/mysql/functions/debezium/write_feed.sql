@@ -1,4 +1,5 @@
--- Writes one Kafka record to the binary log, where Debezium finds it after the commit.
+-- Writes one Kafka record to the binary log by inserting a row and immediately deleting it.
+-- Debezium reads the record after the commit.
 CREATE PROCEDURE outbox.write_feed(
   p_topic VARCHAR(255),
   p_key VARCHAR(255),
@@ -17,6 +18,7 @@ BEGIN
   VALUES (v_id, v_route, p_key, p_value, p_content_type, p_event_id, p_event_type, p_traceparent);
 
   DELETE feed
-  FROM debezium_feed feed FORCE INDEX (PRIMARY) -- A scan would lock the rows of other writers.
+  -- Force the index because a scan would lock other writers' rows.
+  FROM debezium_feed feed FORCE INDEX (PRIMARY)
   WHERE feed.id = v_id;
 END

@@ -1,5 +1,5 @@
--- Returns how long a destination's circuit stays open, given the columns of its row. It is 0 while it is half-open, and NULL
--- while it is closed.
+-- Returns how long a destination's circuit remains open, based on the columns in its row. The
+-- result is 0 if the circuit is half-open and null if it's closed.
 CREATE FUNCTION outbox.backoff_left_ms(p_failures INT, p_paused_until DATETIME(3), p_error_code TEXT)
 RETURNS BIGINT
 NO SQL

@@ -1,9 +1,9 @@
--- Reports circuit_state() under its released names, which also say why a circuit is open:
---   up           closed
---   backing_off  open after failures or throttling, or while a relay sends probes
---   retry_after  open for a time that the destination has asked for, which no settlement shortens
---   paused       open until an operator or a deployment resumes the destination
---   probing      half-open
+-- Returns the circuit's state using the public names, which also indicate why it's open:
+--   up            Closed.
+--   backing_off   Open after failures or throttling, or while a relay is sending probes.
+--   retry_after   Open for a period that the destination requested. Settlements can't shorten it.
+--   paused        Open until an operator or a deployment resumes the destination.
+--   probing       Half-open.
 CREATE FUNCTION outbox.destination_mode(p_failures INT, p_paused_until DATETIME(3), p_error_code TEXT)
 RETURNS VARCHAR(20)
 NO SQL

@@ -1,8 +1,10 @@
--- Counts the undelivered events of each destination in one read of the queues. The destination '' holds events without a route.
--- oldest_due_ms is the age of the oldest event that is due and neither failed nor acknowledged, or NULL if there is none.
+-- Counts each destination's undelivered events in a single scan of the queue. Unrouted events are
+-- listed under the destination ''. oldest_due_ms is the age of the oldest due event that isn't
+-- failed or acknowledged, or null if there is none.
 --
--- The counts cover 2,000,000 queued events, so that no backlog makes this statement time out. What the alarms need comes from
--- indexes, and holds for any backlog: the ages, and whether there is a due, failed or suspected event.
+-- To prevent timeouts, the counts cover only about the first 2,000,000 queue rows. The values that
+-- alarms depend on come from indexes, so they're correct for a backlog of any size. These are the
+-- ages and whether any due, failed or suspected events exist.
 CREATE OR REPLACE VIEW outbox.backlog AS
 WITH counts AS (
   SELECT
@@ -12,7 +14,7 @@ WITH counts AS (
     COUNT(IF(q.failed_at IS NULL AND q.tries > 0, 1, NULL)) AS retrying,
     COUNT(IF(q.acknowledged, 1, NULL)) AS acknowledged,
     COUNT(IF(q.acknowledged, NULL, q.failed_at)) AS failed
-  -- A derived table with a LIMIT would be copied to disk.
+  -- Limit the scan by seq because MySQL would copy a derived table with a LIMIT to disk.
   FROM outbox.queue q FORCE INDEX (PRIMARY)
   WHERE q.seq <= COALESCE(
     (SELECT seq FROM outbox.queue FORCE INDEX (PRIMARY) ORDER BY seq LIMIT 1 OFFSET 1999999),
@@ -20,14 +22,15 @@ WITH counts AS (
   )
   GROUP BY q.destination
 ),
--- Among the counts above, a DISTINCT would sort every queued event on disk.
+-- Count blocked keys separately because a DISTINCT in the counts above would sort every queued
+-- event on disk.
 blocked AS (
   SELECT q.destination, COUNT(DISTINCT q.ordering_key) AS blocked_keys
   FROM (SELECT destination, ordering_key FROM outbox.queue FORCE INDEX (queue_failed) WHERE failed_at IS NOT NULL LIMIT 2000000) q
   WHERE q.ordering_key IS NOT NULL
   GROUP BY q.destination
 ),
--- Each of these two is a loose index scan, with one lookup for each destination.
+-- The next two queries use a loose index scan, which takes one lookup per destination.
 oldest_waiting AS (
   SELECT destination, MIN(due_at) AS due_at
   FROM outbox.queue FORCE INDEX (queue_age)
@@ -64,7 +67,7 @@ SELECT
   GREATEST(COALESCE(counts.failed, 0), oldest_failed.failed_at IS NOT NULL) AS failed,
   TIMESTAMPDIFF(MICROSECOND, oldest_failed.failed_at, UTC_TIMESTAMP(3)) DIV 1000 AS oldest_failed_ms,
   COALESCE(blocked.blocked_keys, 0) AS blocked_keys
--- MySQL has no FULL JOIN.
+-- Combine the names using UNION because MySQL doesn't support FULL JOIN.
 FROM (
   SELECT name FROM outbox.destinations
   UNION

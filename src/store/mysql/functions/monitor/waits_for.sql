@@ -1,4 +1,4 @@
--- Describes what a queued event is waiting for. The texts are the same on PostgreSQL.
+-- Describes what a queued event is waiting for, using the same text as on PostgreSQL.
 CREATE FUNCTION outbox.waits_for(p_seq BIGINT, p_destination VARCHAR(255))
 RETURNS VARCHAR(1000)
 READS SQL DATA
@@ -6,7 +6,7 @@ BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_words VARCHAR(1000);
 
-  -- The aggregate returns NULL if the event has left its queue.
+  -- MAX() produces a null instead of an empty result if the event has left the queue.
   SELECT MAX(CASE
     WHEN q.failed_at IS NOT NULL
       THEN 'an operator: retry, reroute or discard it'
@@ -42,7 +42,7 @@ BEGIN
     ON held.destination = q.destination
     AND held.until > v_now
     AND q.seq MEMBER OF (held.events)
-  -- lease_events.sql explains the index hint and the ORDER BY.
+  -- For an explanation of the index hint and the ORDER BY, see lease_events.sql.
   LEFT JOIN LATERAL (
     SELECT b.event_id, b.failed_at
     FROM queue b FORCE INDEX (queue_key)

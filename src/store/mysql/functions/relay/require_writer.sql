@@ -1,5 +1,6 @@
--- Fails on a read-only server with the error that users without CONNECTION_ADMIN or SUPER get there. MySQL lets the others write,
--- so an administrator's relay would deliver from a replica, and its changes would stop replication.
+-- Fails if the server is read-only, using the error number that ordinary users get there. MySQL
+-- allows users with CONNECTION_ADMIN or SUPER to write anyway. Without this check, a relay running
+-- as an administrator would deliver events from a replica, and its changes would break replication.
 CREATE FUNCTION outbox.require_writer()
 RETURNS BOOLEAN
 NO SQL

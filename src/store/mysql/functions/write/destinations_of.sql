@@ -1,7 +1,9 @@
--- Shows the destinations of each event: the one that its writer chose, or else those of the first route that matches its type,
--- or else '', the queue of unrouted events.
+-- Lists each event's destinations. If the writer specified one, it takes precedence. Otherwise, the
+-- event uses the first route that matches its type. If no route matches, the destination is '', the
+-- unrouted queue.
 --
--- Keep its columns. The trigger of release 0.1.0 reads it during an upgrade, and released routines read it at any time.
+-- Don't change the existing columns. The trigger from release 0.1.0 reads this view during an
+-- upgrade, and released routines can read it at any time.
 CREATE OR REPLACE VIEW outbox.destinations_of AS
 SELECT
   event.id AS event_id,

@@ -1,28 +1,35 @@
--- MySQL cannot replace a trigger in one statement. The migration creates the new one and then drops the old one, so for a while
--- both fire. This view tells the migrator that the switch is unfinished. The new trigger reads trigger_version instead, because
--- MySQL would parse a view for each INSERT. A release that changes this file raises the version to that of its migration.
+-- MySQL can't replace a trigger atomically. The migrator creates the new trigger before dropping
+-- the old one, so both fire in between. This view tells the migrator that the replacement is
+-- unfinished. The new trigger reads the trigger_version table instead because MySQL would parse a
+-- view for every INSERT. If you change this file's code, raise the version throughout the file to
+-- your migration's number.
 --
--- Order holds across the switch, because CREATE TRIGGER and DROP TRIGGER wait for every transaction that has written an event.
+-- Order is preserved during the replacement because creating or dropping a trigger waits for all
+-- open transactions that wrote an event.
 CREATE OR REPLACE VIEW outbox.trigger_upgrade AS SELECT TRUE AS in_progress
 //
--- This trigger would remove the old trigger's queue row, and the new one would queue the event again. The deployment restores it.
+-- If hand_over fired between the two enqueue triggers, it would remove the old trigger's queue row,
+-- and the new trigger would queue the event again. The migration recreates hand_over afterward.
 DROP TRIGGER IF EXISTS outbox.hand_over
 //
--- Adds a new event to the queues of its destinations. The ordering key is locked before seq is drawn and stays locked until the
--- transaction ends, so within a key seq follows the order of the commits.
+-- Adds a new event to its destinations' queues. The ordering key is locked before seq is allocated
+-- and remains locked until the transaction ends. As a result, seq follows commit order within a
+-- key.
 --
--- This runs in the service's transaction, at any isolation level. It must not search for a row that may be absent, nor insert a
--- duplicate into a secondary index: either can leave a gap lock that blocks unrelated writers. It must not change a session
--- variable either, because after a deadlock or a lock timeout MySQL runs no handler that could restore it.
+-- This trigger runs in the service's transaction, at any isolation level. It must not search for a
+-- row that might be missing or insert a duplicate into a secondary index. Either can take a gap
+-- lock that blocks unrelated writers. It also must not change session variables. After a deadlock
+-- or lock timeout, MySQL doesn't run a handler that could restore them.
 CREATE TRIGGER outbox.enqueue AFTER INSERT ON outbox.events FOR EACH ROW
 BEGIN
-  -- A claim returns about this much for each event, besides its texts.
+  -- The approximate size of an event in a claim's response, excluding its text fields.
   DECLARE c_row_overhead_bytes INT DEFAULT 300;
-  -- A larger payload is fetched in chunks, so it does not count towards the size of a claim.
+  -- Larger payloads are fetched in chunks, so they don't count toward the size of a claim.
   DECLARE c_max_inline_payload_bytes INT DEFAULT 48000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  -- A rounded "now", or that of another clock, can lie just ahead. It is no schedule, and must not cost an event its order.
+  -- Scheduled events aren't ordered. Treat a keyed event as due now if available_at is at most one
+  -- second ahead, so that rounding or clock skew can't reorder it.
   DECLARE v_due_at DATETIME(3) DEFAULT
     IF(NEW.available_at > v_now + INTERVAL IF(NEW.ordering_key IS NULL, 0, 1) SECOND, NEW.available_at, v_now);
   DECLARE v_destination VARCHAR(255);
@@ -30,12 +37,13 @@ BEGIN
   DECLARE v_skips, v_is_usual_case, v_is_upgraded, v_snapshot_too_old BOOLEAN;
   DECLARE v_seq, v_existing_seq BIGINT;
 
-  -- This is the rule of the view destinations_of, without reading the event back.
+  -- Repeat the logic of the destinations_of view to avoid reading the event back from its table.
   find_route: BEGIN
     DECLARE table_newer_than_snapshot CONDITION FOR 1412;
     DECLARE CONTINUE HANDLER FOR NOT FOUND, table_newer_than_snapshot BEGIN END;
 
-    -- Usually the upgrade is long over and the route has one destination. That takes one statement, and no sort.
+    -- Usually, no upgrade is in progress and the route has one destination. Handle that case in a
+    -- single statement that doesn't require a sort.
     SELECT COUNT(*) = 1, TRUE, COALESCE(NEW.destination, MIN(destination)), MAX(skips)
     INTO v_is_usual_case, v_is_upgraded, v_destination, v_skips
     FROM routes
@@ -51,7 +59,8 @@ BEGIN
       LEAVE find_route;
     END IF;
 
-    -- A snapshot from before the end of the upgrade has an earlier version or none, which is the safe side.
+    -- A snapshot taken before the upgrade finished sees an earlier version or none. This is safe
+    -- because the trigger then checks whether the event is already queued.
     IF v_is_upgraded IS NULL THEN
       SELECT TRUE
       INTO v_is_upgraded
@@ -69,7 +78,8 @@ BEGIN
       WHERE id = 0;
     END IF;
 
-    -- Under READ COMMITTED the routes may have changed since the first statement, so nothing of its result is used.
+    -- Discard the route from the first query. Under READ COMMITTED, the routes might have changed
+    -- since then.
     SET v_skips = FALSE;
 
     SELECT IF(NEW.destination IS NULL, JSON_ARRAYAGG(destination), NULL), MAX(skips)
@@ -80,7 +90,7 @@ BEGIN
     ORDER BY place
     LIMIT 1;
 
-    -- '' is the queue of unrouted events.
+    -- If there's no destination, use '', the unrouted queue.
     SET v_destination = COALESCE(NEW.destination, JSON_UNQUOTE(JSON_EXTRACT(v_further_destinations, '$[0]')), '');
     SET v_further_destinations = JSON_REMOVE(v_further_destinations, '$[0]');
   END find_route;
@@ -91,8 +101,10 @@ BEGIN
       DECLARE v_is_new_key BOOLEAN;
 
       IF v_snapshot_too_old THEN
-        -- The transaction began before the upgrade, and InnoDB lets it insert into writer_locks but not update it. The slot
-        -- excludes other such transactions, and the shared lock that INSERT IGNORE takes on a duplicate excludes all the rest.
+        -- This transaction's snapshot is older than writer_locks, so InnoDB allows it to insert
+        -- rows there but not to update them. The key_locks row blocks other transactions with such
+        -- a snapshot. INSERT IGNORE blocks all other writers of this key because it takes a shared
+        -- lock even on a duplicate.
         INSERT INTO key_locks (slot)
         VALUES (v_bucket)
         ON DUPLICATE KEY UPDATE slot = slot;
@@ -101,15 +113,17 @@ BEGIN
         VALUES (v_bucket, 'ordering', NEW.ordering_key);
         SET v_is_new_key = ROW_COUNT() = 1;
       ELSE
-        -- LAST_INSERT_ID(x) returns x and remembers it until the trigger ends, which tells whether the row existed.
-        -- ROW_COUNT() is 1 in both cases if the client has set CLIENT_FOUND_ROWS.
+        -- Use LAST_INSERT_ID(x) to detect whether the row existed. It returns x and remembers the
+        -- value until the trigger ends. ROW_COUNT() would be 1 in both cases if the client set
+        -- CLIENT_FOUND_ROWS.
         INSERT INTO writer_locks (bucket, kind, lock_key, is_lock)
         VALUES (v_bucket, 'ordering', NEW.ordering_key, NOT LAST_INSERT_ID(FALSE))
         ON DUPLICATE KEY UPDATE is_lock = LAST_INSERT_ID(TRUE);
         SET v_is_new_key = NOT LAST_INSERT_ID();
       END IF;
 
-      -- Inserting the guard row a second time would lock it.
+      -- Insert the guard row (see 0004-key-locks.sql) only for a new key. Inserting a duplicate
+      -- would lock the existing guard row.
       IF v_is_new_key THEN
         INSERT IGNORE INTO writer_locks (bucket, kind, lock_key, is_lock)
         VALUES (v_bucket, 'ordering', NEW.ordering_key, FALSE);
@@ -118,11 +132,13 @@ BEGIN
   END IF;
 
   each_destination: LOOP
-    -- The previous trigger has probably queued the event. At other times this search would lock a gap under SERIALIZABLE.
+    -- During an upgrade, the old trigger has probably queued the event already. Skip this check at
+    -- other times because searching for a missing row locks a gap under SERIALIZABLE.
     IF v_is_upgraded IS NULL THEN
       SELECT MAX(seq)
       INTO v_existing_seq
-      FROM queue FORCE INDEX (queue_event) -- Statistics of an empty queue would suggest a scan.
+      -- Force the index because statistics from an empty queue would favor a scan.
+      FROM queue FORCE INDEX (queue_event)
       WHERE event_id = NEW.id
         AND destination = v_destination;
     END IF;
@@ -136,13 +152,15 @@ BEGIN
         v_due_at,
         v_due_at,
         NEW.event_type,
-        IF(v_due_at = v_now, NEW.ordering_key, NULL), -- A scheduled event has no place in the order of its key.
+        -- Omit the key of a scheduled event so that it doesn't block later events.
+        IF(v_due_at = v_now, NEW.ordering_key, NULL),
         v_skips,
         c_row_overhead_bytes
           + OCTET_LENGTH(CONCAT_WS('', NEW.event_type, NEW.aggregate_type, NEW.aggregate_id, NEW.ordering_key, NEW.headers))
           + IF(OCTET_LENGTH(NEW.payload) <= c_max_inline_payload_bytes, OCTET_LENGTH(NEW.payload), 0)
       )
-      -- The row exists if the event was deleted by hand and is now written again.
+      -- The queue row can already exist if the event was manually deleted and is being written
+      -- again.
       ON DUPLICATE KEY UPDATE seq = LAST_INSERT_ID(queue.seq);
     END IF;
 
@@ -150,7 +168,7 @@ BEGIN
       LEAVE each_destination;
     END IF;
 
-    -- The event has the same seq at every destination.
+    -- Use the same seq at every destination.
     SET v_seq = COALESCE(v_seq, v_existing_seq, LAST_INSERT_ID());
     SET v_destination = JSON_UNQUOTE(JSON_EXTRACT(v_further_destinations, '$[0]'));
     SET v_further_destinations = JSON_REMOVE(v_further_destinations, '$[0]');

@@ -1,10 +1,13 @@
--- Inserts the events of our writer. p_events is a JSON array of objects whose fields are named like the columns.
+-- Inserts events for the writer library. p_events is a JSON array of objects whose field names
+-- match the columns in the events table.
 --
--- An event whose id or idempotency key exists already is left out, so the call can be repeated. If an open transaction wrote
--- that key, the call waits for its end. This is a function because ON DUPLICATE KEY UPDATE needs the UPDATE privilege, which
--- services do not have.
+-- An event is skipped if its ID or idempotency key already exists, so the call is safe to repeat.
+-- If an open transaction wrote the same key, the call waits for that transaction to end. The INSERT
+-- is wrapped in a function because ON DUPLICATE KEY UPDATE requires the UPDATE privilege, which
+-- services don't have.
 --
--- Writers call it on the schemas of other releases too, so its statements must not change: that would change its installed name.
+-- Never change this function's statements. That would change its installed name, which writers from
+-- other releases depend on.
 CREATE FUNCTION outbox.write_events(p_events LONGTEXT)
 RETURNS BOOLEAN
 MODIFIES SQL DATA
@@ -39,7 +42,8 @@ BEGIN
     idempotency_key VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.idempotency_key',
     available_at VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.available_at'
   )) e
-  -- Two calls that lock their keys in the same order cannot deadlock. Within a key, the order of the array counts.
+  -- Lock keys in bucket order to avoid deadlocks between calls. Events with the same key keep their
+  -- order from the array.
   ORDER BY CRC32(e.ordering_key) % 1024, e.position
   ON DUPLICATE KEY UPDATE id = events.id;
 

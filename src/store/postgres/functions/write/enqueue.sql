@@ -1,34 +1,38 @@
--- Earlier releases took other locks for ordering keys. This waits until no transaction that wrote an event is open, so holders of
--- the old and the new locks never run side by side.
+-- Wait for all open transactions that wrote an event. Earlier releases locked ordering keys
+-- differently, so writers using the old and new locks must never overlap.
 LOCK TABLE events IN SHARE ROW EXCLUSIVE MODE;
 
--- Adds new events to the queues of their destinations. It runs once for each INSERT or COPY statement.
+-- Adds new events to their destinations' queues. The trigger runs once per INSERT or COPY
+-- statement.
 --
--- Ordering keys are locked before seq is drawn, and stay locked until the transaction ends. Within a key, seq therefore follows
--- the order of the commits. A writer that waits 5 seconds for a key fails with SQLSTATE 55P03.
+-- Ordering keys are locked before seq is allocated and remain locked until the transaction ends. As
+-- a result, seq follows commit order within a key. A writer that waits 5 seconds for a key fails
+-- with SQLSTATE 55P03.
 CREATE OR REPLACE FUNCTION enqueue()
 RETURNS trigger
 LANGUAGE plpgsql
 SECURITY DEFINER
 SET search_path FROM CURRENT
 SET lock_timeout = '5s'
--- A session keeps the plan of its first statement. After a bulk import, every single INSERT would be compiled again.
+-- A session reuses the plan from its first write. If that was a bulk import, the plan's high cost
+-- would trigger JIT compilation for every later INSERT.
 SET jit = off
 AS $$
 DECLARE
-  -- Matches a COPY statement, also after comment lines.
+  -- Matches a COPY statement, including one that starts with comment lines.
   c_copy_statement CONSTANT text := E'^(\\s|--[^\\n]*\\n)*COPY\\s';
   v_keys           text[];
 BEGIN
-  -- A restore, or the initial sync of a logical subscriber, copies the queue too, so its events must not be enqueued again.
-  -- Copied rows bring their own created_at. In doubt an event is enqueued, because a duplicate is better than a loss.
+  -- Skip events copied by a restore or by the initial sync of a logical subscriber, because both
+  -- also copy the queue. Copied rows keep their original created_at, whereas new rows default to
+  -- now(). If in doubt, queue the events, because a duplicate is better than a lost event.
   IF current_setting('session_replication_role') = 'replica' THEN
     IF NOT EXISTS (SELECT FROM new_events WHERE created_at = now())
       AND (
         -- A replication worker has no statement text.
         current_query() IS NULL
         OR current_query() ~* c_copy_statement
-        -- Every script of pg_dump sets both, also one that uses INSERT.
+        -- Every pg_dump script disables both settings, including scripts that use INSERT.
         OR (current_setting('row_security') = 'off' AND current_setting('check_function_bodies') = 'off')
       )
     THEN
@@ -53,7 +57,7 @@ BEGIN
     COALESCE(schedule.due_at, event.now),
     COALESCE(schedule.due_at, event.now),
     event.event_type,
-    -- A scheduled event must not block its key.
+    -- Omit the key of a scheduled event so that it does not block later events.
     CASE WHEN schedule.due_at IS NULL THEN event.ordering_key END,
     route.skips,
     answer_bytes(
@@ -63,10 +67,12 @@ BEGIN
   FROM (
     SELECT nextval('queue_seq') AS seq, clock_timestamp() AS now, *
     FROM new_events
-    -- OFFSET 0 keeps this a subquery, so all destinations of an event get the same seq and time.
+    -- OFFSET 0 stops the planner from flattening this subquery, so an event has the same seq and
+    -- time at every destination.
     OFFSET 0
   ) AS event
-  -- A rounded "now", or that of another clock, can lie just ahead. It is no schedule, and must not cost an event its order.
+  -- Scheduled events are not ordered. Treat a keyed event as due now if available_at is at most one
+  -- second ahead, so that rounding or clock skew cannot reorder it.
   CROSS JOIN LATERAL (
     SELECT CASE
       WHEN event.available_at > event.now + interval '1 second' THEN event.available_at
@@ -78,6 +84,7 @@ BEGIN
   RETURN NULL;
 END $$;
 
--- By default a trigger does not fire under session_replication_role = replica, and the event would never be delivered.
--- Changes that a logical subscriber applies fire no statement trigger, not even this one.
+-- Fire the trigger even if session_replication_role is set to replica. Otherwise, events written in
+-- such a session would never be delivered. The ongoing changes that a logical subscriber applies
+-- still aren't queued again, because they don't fire statement triggers.
 ALTER TABLE events ENABLE ALWAYS TRIGGER enqueue;
