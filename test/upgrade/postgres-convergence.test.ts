@@ -8,6 +8,7 @@ import { startTestDataApi } from '../support/database/data-api.js'
 import { convergenceRig, testConvergence } from './support/convergence.js'
 import { interruptAtEachStatement } from './support/interruptions.js'
 import { loadRelease, released } from './support/released.js'
+import { testRollback } from './support/rollback.js'
 
 const api = await startTestDataApi()
 const session = await api.db.connect()
@@ -19,6 +20,7 @@ const rig = convergenceRig('postgres', api, async (script) => {
 const { database, query, context, install, newSchema, converge, doctor, write, memberOf, laterRelease, runScript } = rig
 
 testConvergence(rig)
+testRollback(rig, api.database)
 
 test('older migrators keep a view column and a function overload added by a future release', async () => {
   const schema = await install()
@@ -113,6 +115,33 @@ test('the migrator advances stale sequences so that new events cannot overtake o
 
   expect((await query(`SELECT seq FROM ${schema}.queue ORDER BY seq`)).map(({ seq }) => seq)).toEqual([1n, 2n, 3n])
   await query(audit)
+})
+
+async function editEnqueueFunction(schema: string, code: string, replacement: string): Promise<void> {
+  const [row] = await query(`SELECT pg_get_functiondef(to_regproc('${schema}.enqueue')) AS definition`)
+  const definition = String(row?.['definition'])
+  expect(definition).toContain(code)
+
+  await session.query(definition.replace(code, replacement))
+}
+
+test('doctor and the migrator accept an installed function whose comments differ', async () => {
+  const schema = await install()
+
+  await editEnqueueFunction(schema, '\nBEGIN\n', '\nBEGIN\n\n  -- A comment from another release.\r\n')
+
+  expect(await doctor(schema)).toMatchObject({ ok: true })
+  expect((await converge(schema)).applied).toEqual([])
+})
+
+test('doctor reports a commented-out statement, and the migrator restores it', async () => {
+  const schema = await install()
+
+  await editEnqueueFunction(schema, 'PERFORM lock_ordering_keys', '-- PERFORM lock_ordering_keys')
+
+  expect(await doctor(schema)).toMatchObject({ ok: false, text: 'routine enqueue differs from this release' })
+  expect((await converge(schema)).applied).toEqual(['functions/enqueue.sql'])
+  expect(await doctor(schema)).toMatchObject({ ok: true })
 })
 
 test('the migrator restores an edited function even if duplicates block a unique index rebuild', async () => {
