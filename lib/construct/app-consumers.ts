@@ -1,0 +1,23 @@
+import type { Construct, IConstruct } from 'constructs'
+
+/** The properties of a ConsumerQueue that are checked against the app's outboxes. */
+export interface Consumer {
+  readonly path: string
+  /** The ARN of the bus or topic that the consumer subscribes to. */
+  readonly fromArn: string
+  readonly queueArn: string
+  readonly types: readonly string[]
+}
+
+/** The registered consumers, by app. */
+const consumers = new WeakMap<IConstruct, readonly Consumer[]>()
+
+export function registerConsumer({ node }: Construct, subscription: Omit<Consumer, 'path'>): void {
+  const registered = consumers.get(node.root) ?? []
+  consumers.set(node.root, [...registered, { ...subscription, path: node.path }])
+}
+
+/** Returns all ConsumerQueues in a construct's app. */
+export function listConsumers({ node }: IConstruct): readonly Consumer[] {
+  return consumers.get(node.root) ?? []
+}
