@@ -7,6 +7,8 @@ export interface Consumer {
   readonly fromArn: string
   readonly queueArn: string
   readonly types: readonly string[]
+  /** The sources that the consumer's rule accepts, or undefined if it accepts every source. */
+  readonly sources: readonly string[] | undefined
 }
 
 /** The registered consumers, by app. */

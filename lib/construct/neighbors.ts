@@ -12,6 +12,7 @@ export interface Neighbor {
   readonly construct: Construct
   readonly installation: string
   readonly location: OutboxLocation
+  readonly source: string
   readonly routes: readonly Route[]
   /** Complete only at synthesis because the app can add destinations. */
   readonly destinations: ReadonlyMap<string, OutboxDestination>

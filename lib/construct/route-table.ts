@@ -1,6 +1,7 @@
 // Works out where an outbox might send an event type, using only what's known at synthesis.
 import { Stack, Token } from 'aws-cdk-lib'
 import { coversPattern, listRouteDestinations, type Route } from '../../src/core/model/route.js'
+import { isKnownString } from '../shared/known-string.js'
 import { identifyResource } from '../shared/resource-identity.js'
 import type { Consumer } from './app-consumers.js'
 import type { OutboxDestination } from './destination.js'
@@ -10,9 +11,12 @@ interface Target {
   /** The destination's name. */
   readonly name: string
   readonly identity: string
+  readonly sourceByType: ReadonlyMap<string, string>
 }
 
 export interface RouteTable {
+  /** The source of every type that a destination doesn't override. */
+  readonly source: string
   readonly routes: readonly Route[]
   /** The index of the first route whose pattern is a token and so might match any type, or -1. */
   readonly firstTokenIndex: number
@@ -20,12 +24,17 @@ export interface RouteTable {
 }
 
 /** Call this in `afterAspects` because the app can add destinations and rename their resources. */
-export function buildRouteTable({ construct, routes, destinations }: Neighbor): RouteTable {
+export function buildRouteTable({ construct, source, routes, destinations }: Neighbor): RouteTable {
   return {
+    source,
     routes,
     firstTokenIndex: routes.findIndex(({ eventType }) => Token.isUnresolved(eventType)),
     destinations: [...destinations].flatMap(([name, destination]) =>
-      listPossibleArns(Stack.of(construct), destination).map((arn) => ({ name, identity: identifyResource(arn) })),
+      listPossibleArns(Stack.of(construct), destination).map((arn) => ({
+        name,
+        identity: identifyResource(arn),
+        sourceByType: buildSourceByType(destination),
+      })),
     ),
   }
 }
@@ -35,6 +44,10 @@ export function buildOtherRouteTables(outbox: Neighbor): RouteTable[] {
   return listOutboxes(outbox.construct)
     .filter((other) => other !== outbox)
     .map(buildRouteTable)
+}
+
+function buildSourceByType({ settings }: OutboxDestination): ReadonlyMap<string, string> {
+  return new Map(settings.type === 'eventbridge' ? Object.entries(settings.sourceByType ?? {}) : [])
 }
 
 /** With `fromSettings`, a destination's `arn` can be a queue URL or a bus name. A token might be a name or an ARN. */
@@ -56,13 +69,31 @@ export function listTargets({ destinations }: RouteTable, arn: string): Target[]
   return destinations.filter(({ identity }) => identity === resource)
 }
 
+/** Returns the source that an event type has at a destination. */
+export function getSource(table: RouteTable, type: string, { sourceByType }: Target): string {
+  return sourceByType.get(type) ?? table.source
+}
+
+/** Returns the destinations for a consumer's bus or topic at which a type has a source that it might accept. */
+export function listAcceptedTargets(table: RouteTable, { fromArn, sources }: Consumer, type: string): Target[] {
+  const targets = listTargets(table, fromArn)
+  if (sources === undefined || !sources.every(isKnownString)) {
+    return targets
+  }
+
+  return targets.filter((target) => {
+    const source = getSource(table, type, target)
+    return Token.isUnresolved(source) || sources.includes(source)
+  })
+}
+
 /** Returns the first route that matches an event type or whose pattern is a token. */
-function findPossibleRoute({ routes, firstTokenIndex }: RouteTable, type: string): Route | undefined {
+export function findPossibleRoute({ routes, firstTokenIndex }: RouteTable, type: string): Route | undefined {
   return routes.find(({ eventType }, index) => index === firstTokenIndex || coversPattern(eventType, type))
 }
 
 /** Returns whether an outbox might send an event type to one of its destinations. */
-function mightSend(table: RouteTable, type: string, { name }: Target): boolean {
+export function mightSend(table: RouteTable, type: string, { name }: Target): boolean {
   // Without routes, events go to the only destination or specify their own.
   if (table.routes.length === 0) {
     return true
@@ -77,6 +108,6 @@ function mightSend(table: RouteTable, type: string, { name }: Target): boolean {
 
 /** Returns whether an event type might reach a consumer, either through its bus or topic or directly. */
 export function mightReach(table: RouteTable, consumer: Consumer, type: string): boolean {
-  const targets = [...listTargets(table, consumer.fromArn), ...listTargets(table, consumer.queueArn)]
+  const targets = [...listAcceptedTargets(table, consumer, type), ...listTargets(table, consumer.queueArn)]
   return targets.some((target) => mightSend(table, type, target))
 }

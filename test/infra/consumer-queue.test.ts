@@ -1,6 +1,6 @@
 import { CfnParameter, Duration, Fn, PropertyInjectors, Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
-import { EventBus } from 'aws-cdk-lib/aws-events'
+import { EventBus, Match as EventMatch } from 'aws-cdk-lib/aws-events'
 import { type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
@@ -415,4 +415,50 @@ it('ConsumerQueue skips the region check for the placeholder ARN of an unresolve
   }))
 
   expect(Object.keys(getResourcesByType(template, 'AWS::CloudWatch::Alarm'))).toHaveLength(3)
+})
+
+const getEventPattern = (template: Template) =>
+  resource(template, 'AWS::Events::Rule', '').Properties.EventPattern as Record<string, unknown>
+
+describe('the source prop', () => {
+  it.each<[string, string | string[], unknown]>([
+    ['a name', 'shop.prod', ['shop.prod']],
+    ['a list', ['old', 'new', 'old'], ['old', 'new']],
+    ['a prefix matcher', EventMatch.prefix('shop.'), [{ prefix: 'shop.' }]],
+    ['a wildcard matcher', EventMatch.wildcard('*.prod'), [{ wildcard: '*.prod' }]],
+    ['a token', Fn.importValue('a'), [{ 'Fn::ImportValue': 'a' }]],
+    ['a list token', Fn.split(',', Fn.importValue('a')), { 'Fn::Split': [',', { 'Fn::ImportValue': 'a' }] }],
+  ])("adds %s to the rule's pattern", (_, source, expected) => {
+    const { template } = synthesizeConsumer(() => ({ source }))
+
+    expect(getEventPattern(template)).toEqual({ 'detail-type': ['OrderPlaced'], source: expected })
+  })
+
+  it('changes nothing else in the template', () => {
+    const { template } = synthesizeConsumer(() => ({ source: 'shop.prod' }))
+
+    const withoutSource = JSON.stringify(template).replace(',"source":["shop.prod"]', '')
+
+    expect(withoutSource).toBe(JSON.stringify(synthesizeConsumer().template))
+  })
+
+  it.each([[[]], [''], ['*'], [['shop', 'shop.*']], [null], [[undefined]], [{ prefix: 'shop.' }]])(
+    'rejects %j',
+    (source) => {
+      expect(() => addQueue(otherStack(), { source })).toThrow(/^source must be one or more sources .+ Received: /)
+    },
+  )
+
+  it('is rejected with a topic', () => {
+    const stack = otherStack()
+
+    expect(() => addQueue(stack, { ...fifo(stack), source: 'shop' })).toThrow('source is "shop", but from is a topic')
+  })
+
+  it("counts toward the pattern's size", () => {
+    // The types take 17 + 127 * 32 = 4081 characters, and the source adds 23.
+    expect(() => addQueue(otherStack(), { ...withEventTypes(127), source: 'shop.prod' })).toThrow(
+      'events has 127 types and source lists 1, resulting in a pattern of 4104 characters',
+    )
+  })
 })

@@ -1,5 +1,5 @@
-import { Annotations, type App, CfnParameter, Duration, Stack, Stage, Validations } from 'aws-cdk-lib'
-import { EventBus } from 'aws-cdk-lib/aws-events'
+import { Annotations, type App, CfnParameter, Duration, Fn, Stack, Stage, Validations } from 'aws-cdk-lib'
+import { EventBus, Match } from 'aws-cdk-lib/aws-events'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { type IQueue, Queue } from 'aws-cdk-lib/aws-sqs'
@@ -20,6 +20,8 @@ type Shop = ReturnType<typeof createShop>
 
 const env = { account: '111122223333', region: 'eu-central-1' }
 const CUT_OFF: Routes = { 'Order*': 'billing', '*': ['bus', 'topic'] }
+
+const createList = (stack: Stack) => new CfnParameter(stack, 'List', { type: 'CommaDelimitedList' }).valueAsList
 
 /** Creates a stack for outboxes and their destinations, and another for a consumer. */
 function createShop(scope: App | Stage = temporaryApp(), consumerScope = scope) {
@@ -45,9 +47,9 @@ function createShop(scope: App | Stage = temporaryApp(), consumerScope = scope) 
     return new ConsumerQueue(consumerStack, 'Queue', { ...defaults, ...props })
   }
 
-  const getMessages = () => getSynthesisMessages(stack).filter((message) => message.includes('routes['))
+  const getMessages = () => getSynthesisMessages(stack).filter((message) => /routes\[|Queue accepts/.test(message))
   const getLevels = () => getMessages().map((message) => message.split(':')[0])
-  return { stack, stock, bus, topic, addOutbox, addConsumer, getMessages, getLevels }
+  return { stack, stock, bus, topic, destinations, addOutbox, addConsumer, getMessages, getLevels }
 }
 
 describe("the check of a ConsumerQueue's routes", () => {
@@ -191,6 +193,17 @@ describe("the check of a ConsumerQueue's routes", () => {
     })
   })
 
+  it.each<[string, (stack: Stack) => string[]]>([
+    ['a matcher', () => Match.anythingBut('OutboxCanary')],
+    ['a list token', createList],
+  ])('stays quiet if the event types are %s', (_, createTypes) => {
+    const shop = createShop()
+    shop.addOutbox({ 'Order*': 'bus', '*': 'billing' })
+    shop.addConsumer({ events: createTypes(shop.stock) })
+
+    expect(shop.getMessages()).toEqual([])
+  })
+
   it('warns about a consumer in a later stage', () => {
     const app = temporaryApp()
     const stage = new Stage(app, 'Producers')
@@ -225,6 +238,102 @@ describe("the check of a ConsumerQueue's routes", () => {
     Validations.of(outbox).acknowledge({ id: `aurora-outbox-relay:routedElsewhere:${id}`, reason: 'Sent directly' })
 
     expect(shop.getMessages()).toEqual([expect.stringContaining(`routedElsewhere:${id}2]`)])
+  })
+})
+
+describe("the check of a ConsumerQueue's source", () => {
+  interface Scenario {
+    readonly routes?: Routes
+    readonly sourceByType?: Record<string, string>
+    readonly outbox?: Partial<OutboxRelayProps>
+    readonly consumer: Partial<ConsumerQueueProps>
+  }
+
+  const TO_BUS: Routes = { OrderPlaced: 'bus', '*': 'bus' }
+  const misspelled = { source: 'prd' }
+
+  it("names both sources in a warning in the outbox's stack", () => {
+    const shop = createShop()
+    shop.addOutbox({ 'Order Placed': 'bus', '*': 'bus' }, { source: 'prod' })
+    shop.addConsumer({ events: ['Order Placed'], source: 'prd' })
+
+    expect(shop.getMessages()).toEqual([
+      'warning: Stock/Queue accepts "Order Placed" only from ["prd"], but this outbox sends that type to "bus" with ' +
+        'the source "prod". Unless the consumer expects these events from another publisher, correct its source, or ' +
+        "the outbox's source or sourceByType [ack: aurora-outbox-relay:otherSource:Order%20Placed]",
+    ])
+  })
+
+  it.each<[string[], string, Scenario]>([
+    [[], 'one source matches', { consumer: { source: ['old', 'prod'] } }],
+    [[], 'the default source matches', { outbox: { source: undefined }, consumer: { source: 'shop_orders' } }],
+    [[], 'sourceByType matches', { sourceByType: { OrderPlaced: 'web' }, consumer: { source: 'web' } }],
+    [[], 'a type is named like an object member', { consumer: { events: ['constructor'], source: 'prod' } }],
+    [[], "another app's type is routed elsewhere", { routes: CUT_OFF, consumer: { source: 'shipping' } }],
+    [['info'], 'only a wildcard route covers the type', { consumer: misspelled }],
+    [['info'], 'there are no routes', { routes: {}, consumer: misspelled }],
+    [
+      ['info'],
+      'only some of the sources belong to the outbox',
+      { sourceByType: { InvoiceSent: 'billing' }, consumer: { source: ['billing', 'shipping'] } },
+    ],
+    [['warning'], 'sourceByType names the type', { sourceByType: { OrderPlaced: 'web' }, consumer: misspelled }],
+    [
+      ['warning'],
+      'alarms.consumers names the type',
+      { outbox: { alarms: { consumers: { stock: ['OrderPlaced'] } } }, consumer: misspelled },
+    ],
+    [
+      ['warning'],
+      'a type is misspelled in sourceByType',
+      { sourceByType: { OrderPlacd: 'web' }, consumer: { source: 'web' } },
+    ],
+  ])('reports %j if %s', (levels, _, { routes = { '*': 'bus' }, sourceByType, outbox, consumer }) => {
+    const shop = createShop()
+    const destinations = { ...shop.destinations, bus: OutboxDestination.eventBus(shop.bus, { sourceByType }) }
+    shop.addOutbox(routes, { source: 'prod', destinations, ...outbox })
+    shop.addConsumer(consumer)
+
+    expect(shop.getLevels()).toEqual(levels)
+  })
+
+  it.each<[string, (shop: Shop) => Scenario]>([
+    ['the source is a matcher', () => ({ consumer: { source: Match.prefix('pr') } })],
+    ['one source is a token', () => ({ consumer: { source: ['old', Fn.importValue('source')] } })],
+    ['the source is a list token', ({ stock }) => ({ consumer: { source: createList(stock) } })],
+    ['a lookup is pending', ({ stock }) => ({ consumer: { source: StringParameter.valueFromLookup(stock, '/a') } })],
+    ['the types are a list token', ({ stock }) => ({ consumer: { ...misspelled, events: createList(stock) } })],
+    ["the outbox's source is a token", () => ({ outbox: { source: Fn.importValue('source') }, consumer: misspelled })],
+    ['a route is a token', () => ({ routes: { [Fn.importValue('type')]: 'topic', ...TO_BUS }, consumer: misspelled })],
+  ])('stays quiet if %s', (_, buildScenario) => {
+    const shop = createShop()
+    const { routes = TO_BUS, outbox, consumer } = buildScenario(shop)
+    shop.addOutbox(routes, outbox)
+    shop.addConsumer(consumer)
+
+    expect(shop.getMessages()).toEqual([])
+  })
+
+  it("stays quiet on every outbox if one sends the type directly to the consumer's queue", () => {
+    const shop = createShop()
+    const { queue } = shop.addConsumer({ source: 'shipping' }, shop.stack)
+    shop.addOutbox({ OrderPlaced: ['bus', 'stock'], '*': 'bus' }).addDestination('stock', queue)
+    shop.addOutbox(TO_BUS, {}, 'returns')
+
+    expect(shop.getMessages()).toEqual([])
+  })
+
+  it.each<[string[], Routes, Routes]>([
+    [[], TO_BUS, TO_BUS],
+    [[], TO_BUS, CUT_OFF],
+    [['routedElsewhere:OrderPlaced'], CUT_OFF, TO_BUS],
+  ])("reports %j if the consumer's stage has the routes %j and another stage has %j", (ids, routes, otherRoutes) => {
+    const shop = createShop()
+    shop.addOutbox(routes, { source: 'prod' }, 'prod')
+    shop.addOutbox(otherRoutes, { source: 'dev' }, 'dev')
+    shop.addConsumer({ source: 'prod' })
+
+    expect(shop.getMessages()).toEqual(ids.map((id) => expect.stringContaining(id) as unknown))
   })
 })
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert'
 import { App, Aspects, CfnResource, Duration, Fn, Stack } from 'aws-cdk-lib'
 import { SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
-import { EventBus } from 'aws-cdk-lib/aws-events'
+import { EventBus, Match } from 'aws-cdk-lib/aws-events'
 import { ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import { Key } from 'aws-cdk-lib/aws-kms'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
@@ -180,6 +180,7 @@ for (const keyLocation of ['same', 'earlier']) {
     routes: [
       { eventType: 'Order*', to: 'queue' },
       { eventType: 'OrderPaid', to: 'bus' },
+      { eventType: 'InvoiceSent', to: 'bus' },
       { eventType: '*', to: 'bus' },
     ],
   })
@@ -187,6 +188,12 @@ for (const keyLocation of ['same', 'earlier']) {
   const handler = createHandler(stack, 'Stock')
   const from = EventBus.fromEventBusName(stack, 'ImportedBus', 'mistakes')
   new ConsumerQueue(stack, 'FromBus', { from, events: ['OrderPlaced'], handler, alarmTopic })
+  new ConsumerQueue(stack, 'FromOtherSource', { from, source: 'shpo', events: ['InvoiceSent'], handler, alarmTopic })
+
+  const everyType = { events: Match.anythingBut('OutboxCanary'), handler, alarmTopic }
+  new ConsumerQueue(stack, 'FromPrefix', { ...everyType, from, source: Match.prefix('shop.') })
+  new ConsumerQueue(stack, 'FromTopic', { ...everyType, from: new Topic(stack, 'Topic') })
+
   const resource = handler.node.defaultChild as CfnResource
   resource.addPropertyOverride('Timeout', 300)
 }

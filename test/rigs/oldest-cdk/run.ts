@@ -134,9 +134,14 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'mistakes in routes and timeouts cause warnings',
+    name: 'mistakes in routes, sources and timeouts cause warnings',
     check() {
-      const ids = ['routedElsewhere:OrderPlaced', 'unreachableRoute', 'visibilityTimeoutTooShort']
+      const ids = [
+        'routedElsewhere:OrderPlaced',
+        'otherSource:InvoiceSent',
+        'unreachableRoute',
+        'visibilityTimeoutTooShort',
+      ]
       const messages = oldest.get('mistakes')?.messages.join('\n') ?? ''
       for (const id of ids) {
         assert.ok(messages.includes(`[ack: aurora-outbox-relay:${id}]`), `${id} is missing from: ${messages}`)

@@ -1,0 +1,60 @@
+// Validates the props that select a ConsumerQueue's events.
+import type { IEventBus } from 'aws-cdk-lib/aws-events'
+import type { ITopic } from 'aws-cdk-lib/aws-sns'
+import { show, throwConfigError } from '../../src/config/problem.js'
+
+interface FilterProps {
+  readonly from: IEventBus | ITopic
+  readonly events: readonly (string | { readonly type: string })[]
+  readonly source?: string | readonly string[]
+}
+
+/** The values in a consumer's rule or filter policy. They can be tokens, which is how the CDK represents a matcher. */
+export interface EventFilter {
+  readonly types: string[]
+  readonly sources: string[] | undefined
+}
+
+/** @throws ConfigurationError if `events` or `source` is invalid. */
+export function resolveEventFilter(props: FilterProps): EventFilter {
+  return { types: [...new Set(props.events.map(getEventType))], sources: resolveSources(props) }
+}
+
+function getEventType(event: FilterProps['events'][number], index: number): string {
+  // A JavaScript caller may pass any value.
+  const type: unknown = typeof event === 'string' ? event : (event as Partial<typeof event> | undefined)?.type
+  if (isFilterValue(type)) {
+    return type
+  }
+  return throwConfigError(
+    `events[${index}]`,
+    `must be an event type without wildcards, or a result of defineEvent. Received: ${show(event)}`,
+  )
+}
+
+function resolveSources({ from, source }: FilterProps): string[] | undefined {
+  if (source === undefined) {
+    return undefined
+  }
+  if ('topicArn' in from) {
+    throwConfigError(
+      'source',
+      `is ${show(source)}, but from is a topic, whose messages have no source attribute. ` +
+        'Remove source, and use a separate topic for each stage or publisher',
+    )
+  }
+
+  const sources = [...new Set([source].flat())]
+  if (sources.length === 0 || !sources.every(isFilterValue)) {
+    throwConfigError(
+      'source',
+      `must be one or more sources without wildcards, or a matcher such as Match.prefix("shop."). Received: ${show(source)}`,
+    )
+  }
+  return sources
+}
+
+/** EventBridge and SNS compare `*` literally, so a value that's meant as a wildcard would match nothing. */
+function isFilterValue(value: unknown): value is string {
+  return typeof value === 'string' && value !== '' && !value.includes('*')
+}
