@@ -9,6 +9,8 @@ export interface Consumer {
   readonly types: readonly string[]
   /** The sources that the consumer's rule accepts, or undefined if it accepts every source. */
   readonly sources: readonly string[] | undefined
+  /** The time from a failing message's first attempt to its last. */
+  readonly retrySeconds: number
 }
 
 /** The registered consumers, by app. */

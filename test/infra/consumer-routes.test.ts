@@ -47,7 +47,7 @@ function createShop(scope: App | Stage = temporaryApp(), consumerScope = scope) 
     return new ConsumerQueue(consumerStack, 'Queue', { ...defaults, ...props })
   }
 
-  const getMessages = () => getSynthesisMessages(stack).filter((message) => /routes\[|Queue accepts/.test(message))
+  const getMessages = () => getSynthesisMessages(stack).filter((message) => /routes\[|Queue (accepts|retries)/.test(message))
   const getLevels = () => getMessages().map((message) => message.split(':')[0])
   return { stack, stock, bus, topic, destinations, addOutbox, addConsumer, getMessages, getLevels }
 }
@@ -334,6 +334,42 @@ describe("the check of a ConsumerQueue's source", () => {
     shop.addConsumer({ source: 'prod' })
 
     expect(shop.getMessages()).toEqual(ids.map((id) => expect.stringContaining(id) as unknown))
+  })
+})
+
+describe("the check of a declared consumer's retries", () => {
+  const events = ['OrderPlaced', 'OrderPaid']
+  const slow = { retryFor: Duration.hours(6) }
+
+  function createDeclaredShop(queues: readonly Partial<ConsumerQueueProps>[], missedAfter?: Duration): Shop {
+    const shop = createShop()
+    shop.addOutbox({ '*': 'bus' }, { alarms: { consumers: { stock: events }, missedAfter } })
+    for (const [index, props] of queues.entries()) {
+      shop.addConsumer({ events, ...props }, new Stack(shop.stack.node.root, `Stock${index}`, { env }))
+    }
+    return shop
+  }
+
+  it("names the queue, the consumer and both times in the outbox's stack", () => {
+    expect(createDeclaredShop([slow], Duration.hours(6)).getMessages()).toEqual([
+      'info: Stock0/Queue retries for 21600 s, but alarms.missedAfter is 21600 s. If this queue feeds the consumer ' +
+        '"stock", events that are still being retried count as missed. Set missedAfter to longer than the retries',
+    ])
+  })
+
+  // Attempts are three minutes apart, so the 41st starts at the default missedAfter of two hours.
+  it.each<[number, string, Partial<ConsumerQueueProps>[]]>([
+    [0, 'the last attempt starts before missedAfter', [{ maxReceiveCount: 40 }]],
+    [1, 'the last attempt starts at missedAfter', [{ maxReceiveCount: 41 }]],
+    [0, 'the slow queue has more types', [{ ...slow, events: [...events, 'InvoiceSent'] }]],
+    [0, 'the slow queue has fewer types', [{ ...slow, events: ['OrderPaid'] }]],
+    [0, 'a quicker queue covers the types', [slow, { events: [...events, 'InvoiceSent'] }]],
+    [0, 'a quicker queue has a matcher', [slow, { events: Match.prefix('Order') }]],
+    [1, 'a quicker queue has another source', [slow, { source: 'dev' }]],
+  ])('reports %i queues if %s', (count, _, queues) => {
+    const messages = createDeclaredShop(queues).getMessages()
+
+    expect(messages.filter((message) => message.includes('missedAfter'))).toHaveLength(count)
   })
 })
 
