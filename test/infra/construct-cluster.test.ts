@@ -101,7 +101,8 @@ describe('OutboxRelay with a cluster in the same app', () => {
     Annotations.fromStack(stack).hasWarning(
       '/shop/Outbox',
       'profile is "continuous", so polling prevents the cluster from pausing even though its minimum capacity is 0. ' +
-        'Set profile to "drain", or the minimum capacity to 0.5 [ack: aurora-outbox-relay:continuousKeepsClusterAwake]',
+        'Set the minimum capacity to 0.5, or set profile to "on-demand" or "drain". ' +
+        'To compare their delays and costs, see docs/reference/profiles.md [ack: aurora-outbox-relay:continuousKeepsClusterAwake]',
     )
   })
 
