@@ -162,6 +162,7 @@ describe('OutboxRelay', () => {
     ['less than two days to replay', { alarms: { consumers }, retention: Duration.hours(49) }, ['shortRetention']],
     ['a long missedAfter', { alarms: { consumers, missedAfter: Duration.days(6) } }, ['shortRetention']],
     ['a short retention without consumers', { retention: Duration.hours(1) }, []],
+    ['a type that ends with a space', { alarms: { consumers: { stock: ['Paid '] } } }, ['paddedPattern']],
   ])('has the expected warnings for %s', (_, changes, warnings) => {
     expect(getWarningIds(createOutbox(changes).stack)).toEqual(warnings)
   })

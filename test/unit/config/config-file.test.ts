@@ -95,6 +95,15 @@ describe('loading a configuration file', () => {
     })
   })
 
+  it("warns about a consumer's event types that begin or end with whitespace", () => {
+    const consumers = { stock: ['Order Placed', ' Paid'], 'e-mail': ['Paid '] }
+
+    expect(read(JSON.stringify({ alarms: { consumers } }, null, 2)).warnings).toEqual([
+      expect.stringContaining(':6:9: warning: alarms.consumers.stock[1] is " Paid", which begins or ends with'),
+      expect.stringContaining(':9:9: warning: alarms.consumers["e-mail"][0] is "Paid ", which begins or ends with'),
+    ])
+  })
+
   it.each(['${STAGE}', 'token-private/${STAGE}/events', '${STAGE:-private}', '${STAGE?}'])(
     'warns that the placeholder in %s is not expanded, without printing the rest of the value',
     (eventType) => {
