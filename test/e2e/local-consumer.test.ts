@@ -268,6 +268,8 @@ test.for([
   ],
   ['a period in its name', { name: 'a.b' }, 'name is "a.b"'],
   ['a wildcard event type', { events: ['Order*'] }, 'without wildcards'],
+  ['a CDK matcher', { events: ['${Token[TOKEN.12]}'] }, 'contains a CDK matcher or token'],
+  ['a CDK list token', { events: ['#{Token[TOKEN.12]}'] }, 'contains a CDK matcher or token'],
   ['no event types', { events: undefined }, 'at least one event type'],
   ['event types for a queue', { from: 'billing' }, 'events must be omitted'],
   ['a maxReceiveCount of 0', { maxReceiveCount: 0 }, 'maxReceiveCount is 0'],
