@@ -7,7 +7,9 @@ import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { StringParameter } from 'aws-cdk-lib/aws-ssm'
 import { describe, expect, it } from 'vitest'
 import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
+import { blocksBelow } from '../support/commands/manual-steps.js'
 import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
+import { runExample } from '../support/manual/run-example.js'
 import {
   exampleStack,
   exampleTemplate,
@@ -460,5 +462,31 @@ describe('the source prop', () => {
     expect(() => addQueue(otherStack(), { ...withEventTypes(127), source: 'shop.prod' })).toThrow(
       'events has 127 types and source lists 1, resulting in a pattern of 4104 characters',
     )
+  })
+})
+
+describe('the examples in construct.md', () => {
+  const getExample = (heading: string) => blocksBelow('docs/reference/construct.md', heading, 'ts').join('\n')
+
+  it('subscribe to every type on a topic', async () => {
+    const stack = otherStack()
+    const example = getExample('### Subscribe to every type').replace('this', 'stack')
+    const props = { bus: fifo(stack).from, handler: createFunction(stack), alarmTopic: new Topic(stack, 'Alarms') }
+
+    await runExample(example, { ConsumerQueue, Match: EventMatch, stack, ...props })
+
+    const { FilterPolicy } = resource(Template.fromStack(stack), 'AWS::SNS::Subscription', '').Properties
+    expect(FilterPolicy).toEqual({ eventType: [{ 'anything-but': ['OutboxCanary'] }] })
+  })
+
+  it('add a batching window to the event source mapping', async () => {
+    const stack = otherStack()
+
+    await runExample(getExample('### Change the event source mapping'), { stockQueue: addQueue(stack) })
+
+    expect(resource(Template.fromStack(stack), 'AWS::Lambda::EventSourceMapping', '').Properties).toMatchObject({
+      MaximumBatchingWindowInSeconds: 5,
+      FunctionResponseTypes: ['ReportBatchItemFailures'],
+    })
   })
 })
