@@ -21,6 +21,15 @@ describe('the installation that owns an outbox', () => {
     })
   })
 
+  test('is offered for sharing before a takeover is suggested', async () => {
+    const schema = await installed()
+    await migrate(database, within(schema, { installation: 'orders' }))
+
+    const migration = migrate(database, within(schema, { installation: 'billing' }))
+
+    await expect(migration).rejects.toThrow(/pending events\. To share the outbox with "orders", .+ set takeOverFrom/)
+  })
+
   test('changes only if takeOverFrom names the current owner', async () => {
     const schema = await installed()
     const migrateAs = (installation: string, takeOverFrom?: string) =>
