@@ -80,11 +80,7 @@ export function listAcceptedTargets(table: RouteTable, { fromArn, sources }: Con
   if (sources === undefined || !sources.every(isKnownString)) {
     return targets
   }
-
-  return targets.filter((target) => {
-    const source = getSource(table, type, target)
-    return Token.isUnresolved(source) || sources.includes(source)
-  })
+  return targets.filter((target) => sources.includes(getSource(table, type, target)))
 }
 
 /** Returns the first route that matches an event type or whose pattern is a token. */

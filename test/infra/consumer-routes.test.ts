@@ -47,7 +47,8 @@ function createShop(scope: App | Stage = temporaryApp(), consumerScope = scope) 
     return new ConsumerQueue(consumerStack, 'Queue', { ...defaults, ...props })
   }
 
-  const getMessages = () => getSynthesisMessages(stack).filter((message) => /routes\[|Queue (accepts|retries)/.test(message))
+  const getMessages = () =>
+    getSynthesisMessages(stack).filter((message) => /routes\[|Queue (accepts|retries)/.test(message))
   const getLevels = () => getMessages().map((message) => message.split(':')[0])
   return { stack, stock, bus, topic, destinations, addOutbox, addConsumer, getMessages, getLevels }
 }
@@ -303,12 +304,11 @@ describe("the check of a ConsumerQueue's source", () => {
     ['the source is a list token', ({ stock }) => ({ consumer: { source: createList(stock) } })],
     ['a lookup is pending', ({ stock }) => ({ consumer: { source: StringParameter.valueFromLookup(stock, '/a') } })],
     ['the types are a list token', ({ stock }) => ({ consumer: { ...misspelled, events: createList(stock) } })],
-    ["the outbox's source is a token", () => ({ outbox: { source: Fn.importValue('source') }, consumer: misspelled })],
     ['a route is a token', () => ({ routes: { [Fn.importValue('type')]: 'topic', ...TO_BUS }, consumer: misspelled })],
   ])('stays quiet if %s', (_, buildScenario) => {
     const shop = createShop()
-    const { routes = TO_BUS, outbox, consumer } = buildScenario(shop)
-    shop.addOutbox(routes, outbox)
+    const { routes = TO_BUS, consumer } = buildScenario(shop)
+    shop.addOutbox(routes)
     shop.addConsumer(consumer)
 
     expect(shop.getMessages()).toEqual([])
