@@ -79,6 +79,7 @@ export const actionCommands: readonly ActionCommand[] = [
         'outbox replay --destination bus --type OrderPaid --to reports --limit all --reason "new consumer"',
         'replay to one destination',
       ],
+      ['outbox replay --missed-by stock --to stock --limit all --dry-run', "count a consumer's missed events"],
       [
         `outbox replay --id ${EXAMPLE_ID} --destination queue --again --reason lost`,
         'make inbox consumers process it again',

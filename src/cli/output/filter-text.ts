@@ -1,12 +1,13 @@
 import { printable } from '../../operations/format/escape.js'
-import type { EventFilter } from '../../store/shared/engine-port.js'
+import type { ActionFilter, EventFilter } from '../../store/shared/engine-port.js'
 
 /** Describes a filter, such as `failed events at "queue" of type OrderPaid`. */
-export function describeFilter(filter: EventFilter, status: string | undefined = filter.status): string {
+export function describeFilter(filter: ActionFilter, status: string | undefined = filter.status): string {
   const { ids, aggregateId, orderingKey, eventType, destination, errorCode } = filter
   const parts = [
     status,
     'events',
+    filter.missedBy && `missed by "${filter.missedBy}"`,
     destination === undefined ? undefined : describeDestination(destination),
     eventType && `of type ${eventType}`,
     filter.eventVersion === undefined ? undefined : `with version ${filter.eventVersion}`,

@@ -72,12 +72,12 @@ test("the console's problem cards format counts with thousands separators", asyn
   expect(await card.innerText()).toMatch(/1,200 rejected events[^]*1,200 events are waiting/)
 })
 
-test("the console's problem card for missed events describes the gap and previews its replay", async () => {
+test("the console's problem card for missed events describes the gap and replays only those events", async () => {
   const types = [{ eventType: 'Missed', sinceMs: 0 }]
   const declaration = { installation: 'local', afterSeconds: 0, consumers: [{ name: 'stock', types }], removed: [] }
   await incident.query(`UPDATE outbox.meta SET expected_consumers = '${JSON.stringify(declaration)}';
-    INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('stock', 'an earlier event');
-    INSERT INTO outbox.events (event_type, destination, payload) SELECT 'Missed', 'bus', '{}' FROM generate_series(1, 2);
+    INSERT INTO outbox.events (event_type, destination, payload) SELECT 'Missed', 'bus', '{}' FROM generate_series(1, 3);
+    INSERT INTO outbox.inbox_events (consumer, event_id) SELECT 'stock', id FROM outbox.events WHERE event_type = 'Missed' LIMIT 1;
     WITH sent AS (DELETE FROM outbox.queue WHERE event_type = 'Missed' RETURNING *)
     INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, seq, event_type)
     SELECT event_id, destination, now() - interval '3 hours', 'delivered', 1, seq, event_type FROM sent`)
@@ -85,10 +85,27 @@ test("the console's problem card for missed events describes the gap and preview
 
   const card = await findCard('Consumer "stock" missed 2 events')
   expect(await card.innerText()).toMatch(
-    /2 Missed events delivered to "bus" between \S+ and \S+,[^]*Risk: without --to/,
+    /2 Missed events delivered to "bus" between \S+ and \S+,[^]*Risk: if --to is a bus or topic/,
   )
 
-  await card.getByRole('button', { name: 'Replay at bus…' }).click()
+  // The dialog requires a target and doesn't offer reprocessing.
+  await card.getByRole('button', { name: 'Replay…' }).click()
+  const dialog = page.getByRole('dialog')
+  expect(await dialog.innerText()).toContain('Choose a destination')
+  expect(await dialog.getByRole('radio').count()).toBe(0)
 
-  expect(await readPreview()).toContain('Replay 2 events')
+  await dialog.getByRole('combobox').selectOption('bus')
+  expect(await readPreview()).toMatch(/Every subscriber of bus[^]*outbox replay --missed-by stock --from \S+ --to bus/)
+
+  await dialog.getByLabel('Reason', { exact: true }).fill('the rule was missing')
+  await dialog.getByLabel('Type 2 to confirm').fill('2')
+  await dialog.getByRole('button', { name: 'Replay 2 events' }).click()
+  await dialog.getByRole('button', { name: 'Done' }).waitFor()
+
+  const replayed = await incident.query(
+    `SELECT unnest(event_ids) AS id FROM outbox.audit WHERE filter ->> 'missedBy' = 'stock' ORDER BY 1`,
+  )
+  const missed = await incident.query(`SELECT id FROM outbox.events
+    WHERE event_type = 'Missed' AND id::text NOT IN (SELECT event_id FROM outbox.inbox_events) ORDER BY 1`)
+  expect(replayed).toEqual(missed)
 })

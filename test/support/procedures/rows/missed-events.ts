@@ -1,7 +1,7 @@
 // The runbook's section for the missed events alarm. The reader takes each value from `outbox status`.
 import { expect } from 'vitest'
 import type { Check } from '../../../../src/operations/format/checks.js'
-import { nothing, type Row, without } from '../row.js'
+import { nothing, type Reader, type Row, without } from '../row.js'
 import type { Shop } from '../shop.js'
 
 const runbook = 'reference/runbook.md'
@@ -11,14 +11,24 @@ async function readMissedCheck(shop: Shop): Promise<Check> {
   return checks.find(({ name }) => name === 'missed')!
 }
 
-/** Declares `stock` with no grace period, and loses events between handled ones. Returns the lost events. */
-async function loseEvents(shop: Shop) {
+/** Declares a consumer with no grace period. Returns a function that makes its queue a destination. */
+async function declareConsumer(shop: Shop, name: string): Promise<() => Promise<void>> {
   const types = [{ eventType: 'OrderPlaced', sinceMs: Date.parse(await shop.now()) }]
-  const declaration = { installation: 'shop', afterSeconds: 0, consumers: [{ name: 'stock', types }], removed: [] }
-  // The shop's deployments remove the declaration because its configuration has no alarms.
+  const declaration = { installation: 'shop', afterSeconds: 0, consumers: [{ name, types }], removed: [] }
   const declare = () =>
     shop.database.query('UPDATE outbox.meta SET expected_consumers = $1', [JSON.stringify(declaration)])
   await declare()
+
+  return async () => {
+    await shop.deploy({ [name]: shop.targets.destinationOf(name) })
+    // The shop's deployments remove the declaration because its configuration has no alarms.
+    await declare()
+  }
+}
+
+/** Makes `stock` lose events between handled ones. Returns the lost events. */
+async function loseEvents(shop: Shop) {
+  const addDestination = await declareConsumer(shop, 'stock')
 
   await shop.targets.disableRule('stock', 'bus')
   const lost = await shop.writeBacklog({ type: 'OrderPlaced', destination: 'bus' })
@@ -29,7 +39,7 @@ async function loseEvents(shop: Shop) {
   const { diagnostic } = await readMissedCheck(shop)
   expect(diagnostic).toMatchObject({ cause: 'events-missed', count: lost.length })
   const { fromMs, untilMs } = (diagnostic as Extract<Check['diagnostic'], { cause: 'events-missed' }>).groups[0]!
-  return { lost, declare, from: new Date(fromMs).toISOString(), until: new Date(untilMs).toISOString() }
+  return { lost, addDestination, from: new Date(fromMs).toISOString(), until: new Date(untilMs).toISOString() }
 }
 
 const expectCleared = (shop: Shop) => async () => expect(await readMissedCheck(shop)).toMatchObject({ ok: true })
@@ -39,19 +49,49 @@ export const missedEventsRows: readonly Row[] = [
     title: 'the events that a consumer missed are replayed to its queue',
     section: `${runbook}#Missed events`,
     async cause(shop) {
-      const { from, until, declare } = await loseEvents(shop)
-      const addDestination = async () => {
-        await shop.deploy({ stock: shop.targets.destinationOf('stock') })
-        await declare()
-      }
+      const { from, addDestination } = await loseEvents(shop)
       // This subscriber has no records of the events, so a replay to the bus would apply them.
       await shop.targets.subscribeToBus('search')
 
       return {
-        values: { '<destination>': 'bus', '<target>': 'stock', '<from>': from, '<until>': until },
+        values: { '<consumer>': 'stock', '<target>': 'stock', '<from>': from },
         prose: [
+          [/outbox pause/, nothing],
           [/Fix the cause/, nothing],
           [/a destination for the consumer's own queue/, addDestination],
+          [/Wait for the consumer/, expectCleared(shop)],
+          [/outbox resume/, nothing],
+        ],
+      }
+    },
+  },
+  {
+    title: 'the events that a FIFO consumer missed are replayed in order while another destination has a backlog',
+    section: [`${runbook}#Missed events`, `${runbook}#Skipped events`],
+    async cause(shop) {
+      const addDestination = await declareConsumer(shop, 'mail')
+      const mail = shop.consumer('mail')
+      // Messages sent before the fix never reach the consumer.
+      mail.isRunning = false
+      await shop.writeBacklog({ type: 'OrderPlaced', destination: 'ordered' })
+
+      const fix = async () => {
+        await mail.purge()
+        mail.isRunning = true
+      }
+      // The shop's other events are still queued at the paused archive.
+      const replay = async ({ text, commands, run }: Reader) => {
+        expect(text).toContain('Replace `--from` with `--destination`')
+        const { code } = commands.find((command) => command.code.startsWith('outbox replay'))!
+        await run(code.replace('--from "<from>"', '--destination ordered'))
+      }
+
+      return {
+        values: { '<name>': 'ordered', '<consumer>': 'mail', '<target>': 'mail' },
+        prose: [
+          [/Fix the cause/, fix],
+          [/a destination for the consumer's own queue/, addDestination],
+          [/outbox replay/, replay],
           [/Wait for the consumer/, expectCleared(shop)],
         ],
       }

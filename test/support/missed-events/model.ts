@@ -1,0 +1,67 @@
+// A model of ADR 62: which events are missed, and which of them a replay sends. Times are in simulated minutes.
+
+export const DAY = 1440
+
+/** The receipt of an original queue row. The model ignores the receipts of replays. */
+interface Receipt {
+  readonly destination: string
+  readonly at: number
+  readonly outcome: 'delivered' | 'discarded' | 'rerouted'
+}
+
+export interface ModelEvent {
+  readonly id: string
+  readonly type: string
+  readonly writtenAt: number
+  readonly queuedAt: Set<string>
+  readonly receipts: Receipt[]
+}
+
+/** `unsure` means that the model's clock is too coarse to decide between `pruned` and `replay`. */
+type Verdict = 'not-missed' | 'discarded' | 'early' | 'pruned' | 'unsure' | 'replay'
+
+/** A consumer of a shared destination. The destination for its own queue has the consumer's name. */
+export class ModelConsumer {
+  isSubscribed = true
+  /** When each declared type takes effect. */
+  readonly starts = new Map<string, number>()
+  records: { readonly id: string; readonly replayId: string; readonly at: number }[] = []
+  /** Unlike its records, a consumer's effects are never pruned. */
+  readonly appliedIds = new Set<string>()
+
+  constructor(
+    readonly name: string,
+    readonly source: string,
+    readonly types: readonly string[],
+  ) {}
+
+  /** Returns whether the event is missed if only the receipts before `until` are old enough to check. */
+  hasMissed(event: ModelEvent, until: number): boolean {
+    return this.judge(event, until) !== 'not-missed' && event.receipts.every(({ at }) => at < until)
+  }
+
+  /** Returns what a replay does with an event. `source` is the value of `--destination`. */
+  judge(event: ModelEvent, now: number, source?: string): Verdict {
+    const start = this.starts.get(event.type) ?? Infinity
+    const isRelevant = (destination: string) => source === undefined || destination === source
+    const receipts = event.receipts.filter(({ destination }) => isRelevant(destination))
+    const deliveries = receipts.filter(({ outcome }) => outcome === 'delivered')
+    const isRecorded = this.records.some(({ id }) => id === event.id)
+
+    if (isRecorded || [...event.queuedAt].some(isRelevant) || deliveries.every(({ at }) => at < start)) {
+      return 'not-missed'
+    }
+    if (receipts.some(({ outcome }) => outcome === 'discarded')) {
+      return 'discarded'
+    }
+    if (deliveries.some(({ at }) => at < start)) {
+      return 'early'
+    }
+
+    const prunedUntil = Math.min(now - DAY, ...this.records.map(({ at }) => at))
+    if (event.writtenAt === prunedUntil) {
+      return 'unsure'
+    }
+    return event.writtenAt < prunedUntil ? 'pruned' : 'replay'
+  }
+}
