@@ -5,13 +5,12 @@ import { createConsumerStore } from '../../src/store/monitor/consumer-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { installEmptyInbox } from '../../test/support/database/pruning.js'
 import { countReadsOf, startCountedDatabase } from '../support/counted-database.js'
-import { buildSeriesSql, DESTINATION, engineTitles, type Query } from '../support/outboxes.js'
+import { addHandledEvents, measureMs, START_MS } from '../support/handled-events.js'
+import { engineTitles } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import { interleave, type Result, type Suite, type SuiteContext } from '../support/suite.js'
 
 const SMALL_HISTORY_EVENTS = 100_000
-const INSERT_EVENTS = 20_000
-const START_MS = Date.UTC(2026, 0, 1)
 
 export const suite: Suite = async (context) => {
   return [...(await measure('postgres', context)), ...(await measure('mysql', context))]
@@ -53,32 +52,4 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
       baseline: { name: 'none is missed', value: timesMs.healthy },
     },
   ]
-}
-
-/** Adds one delivery per millisecond, each with a record in the inbox of `stock`. The IDs increase like UUIDv7. */
-async function addHandledEvents(
-  engine: EngineName,
-  query: Query,
-  { from, until }: { readonly from: number; readonly until: number },
-): Promise<void> {
-  for (let first = from; first < until; first += INSERT_EVENTS) {
-    const rows = buildSeriesSql(engine, Math.min(INSERT_EVENTS, until - first))
-    const id = `CONCAT(LPAD(CONCAT(n + ${first}), 8, '0'), '-0000-7000-8000-000000000000')`
-    const ms = `(n + ${START_MS + first})`
-    const [receiptId, at] =
-      engine === 'mysql'
-        ? [id, `TIMESTAMP '1970-01-01 00:00:00' + INTERVAL ${ms} * 1000 MICROSECOND`]
-        : [`CAST(${id} AS uuid)`, `to_timestamp(${ms} / 1000.0)`]
-
-    await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, event_type)
-      SELECT ${receiptId}, '${DESTINATION}', ${at}, 'delivered', 1, 'OrderPlaced' FROM ${rows}`)
-    await query(`INSERT INTO outbox.inbox_events (consumer, event_id) SELECT 'stock', ${id} FROM ${rows}`)
-  }
-  await query(`${engine === 'mysql' ? 'ANALYZE TABLE' : 'ANALYZE'} outbox.receipts, outbox.inbox_events`)
-}
-
-async function measureMs(work: () => Promise<unknown>): Promise<number> {
-  const startMs = performance.now()
-  await work()
-  return performance.now() - startMs
 }
