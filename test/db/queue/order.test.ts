@@ -61,6 +61,35 @@ test('an event awaiting a retry blocks later events with the same key until the 
   await expect.poll(async () => ids(await claim('a'))).toEqual(all)
 })
 
+test.each([
+  { state: 'in flight', outcome: undefined },
+  { state: 'awaiting a retry', outcome: retryAfter(60_000) },
+  { state: 'failed', outcome: failed },
+])("a key's only due event is not claimed while an earlier event is $state", async ({ outcome }) => {
+  await write('A1', 'k')
+  const earlier = await claim('a')
+  if (outcome !== undefined) {
+    await settle('a', earlier, outcome)
+  }
+
+  const before = await write('A1', 'before')
+  await write('A1', 'k')
+  const after = await write('A1', 'after')
+
+  expect(ids(await claim('a'))).toEqual([...before, ...after])
+})
+
+test("a key's only queued event does not overtake an earlier event that awaits routing", async () => {
+  // A claim routes 5,000 events at a time, so the first claim doesn't reach the earlier event.
+  await write('NeverRouted', 'other', 5000)
+  const earlier = await write('Late', 'k')
+  await rig.configure(['a', 'b'], [{ eventType: 'Late', to: 'a' }])
+  const later = await write('Late', 'k')
+
+  expect(await claim('a')).toEqual([])
+  expect(ids(await claim('a'))).toEqual([...earlier, ...later])
+})
+
 test('a claim skips past all the events of a blocked key', async () => {
   await write('A1', 'k', 150)
   const claimedEvents = await claim('a', { maxRows: 1 })
