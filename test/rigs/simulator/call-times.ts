@@ -12,13 +12,14 @@ const JSON_BYTES = { response: 60, columnMetadata: 265, value: 17 }
 /** An empty claim has metadata for these columns too. */
 const CLAIM_COLUMNS = 3
 
-/** Half of the times in performance.md, because the simulator's other CPU times come from the faster machine. */
+/** The CPU times after a session reset in performance.md, rounded to whole milliseconds. */
 const DATABASE_MS = {
-  postgres: { claim: 8, emptyClaim: 2, settle: 3, other: 1 },
-  mysql: { claim: 12, emptyClaim: 9, settle: 5, other: 1 },
+  postgres: { claim: 6, emptyClaim: 2, settle: 3, other: 1 },
+  mysql: { claim: 13, emptyClaim: 9, settle: 5, other: 1 },
 } as const
 
 const isClaim = ({ sql }: SqlStatement): boolean => /\.claim\w*\(/.test(sql)
+export const isSettlement = ({ sql }: SqlStatement): boolean => /\.settle\w*\(/.test(sql)
 
 /** Returns the time for one of the relay's calls, excluding any time that a claim waits for events. */
 export function estimateCallMs(
@@ -35,7 +36,7 @@ function classify(statement: SqlStatement, { rows }: SqlResult): keyof (typeof D
   if (isClaim(statement)) {
     return rows.length > 0 ? 'claim' : 'emptyClaim'
   }
-  return /\.settle\w*\(/.test(statement.sql) ? 'settle' : 'other'
+  return isSettlement(statement) ? 'settle' : 'other'
 }
 
 /** Adds `payloadBytes` for each claimed event because the simulator stores empty payloads. */
