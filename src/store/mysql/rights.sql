@@ -1,7 +1,7 @@
 -- Defines each role's privileges on tables and views. The grants for a routine are in its own file.
 --
--- The migrator doesn't run these statements verbatim. grants.ts grants each privilege to both the
--- shared role named here and the outbox-specific role.
+-- The migrator doesn't run these statements verbatim. grants.ts grants each privilege to the
+-- outbox-specific role and, if meta.shared_roles is true, to the shared role named here.
 GRANT INSERT, SELECT (id, idempotency_key) ON outbox.events TO outbox_writer
 //
 GRANT SELECT ON outbox.meta TO outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator

@@ -1,9 +1,9 @@
 -- Defines each role's privileges. Services can insert events. The other roles mostly call
 -- functions, which run with their owner's privileges.
 --
--- The migrator doesn't run these statements verbatim. grants.ts grants each privilege to both the
--- shared role named here and the outbox-specific role, covering every overload of a function. It
--- handles the grants in function files the same way.
+-- The migrator doesn't run these statements verbatim. grants.ts grants each privilege to the
+-- outbox-specific role and, if meta.shared_roles is true, to the shared role named here. A grant
+-- covers every overload of a function. The grants in function files work the same way.
 GRANT USAGE ON SCHEMA outbox TO outbox_writer, outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator, outbox_eraser;
 GRANT INSERT, SELECT (id, idempotency_key) ON events TO outbox_writer;
 GRANT SELECT ON meta TO outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator;

@@ -3,8 +3,8 @@
 -- A line with two slashes ends a statement. MySQL commits each statement separately, so a migration
 -- must be safe to run again after an interruption at any point.
 --
--- The migrator replaces the qualifier in each object's name with the configured schema name. Names
--- inside a routine don't need a qualifier.
+-- Qualify object names with "outbox", which the migrator replaces with the configured schema name.
+-- Names inside a routine don't need a qualifier.
 
 -- Roles are shared by the whole server. Their privileges are in rights.sql and the function files.
 CREATE ROLE IF NOT EXISTS outbox_writer, outbox_relay, outbox_cleanup, outbox_monitor, outbox_operator

@@ -16,7 +16,8 @@ CREATE TABLE IF NOT EXISTS outbox.destinations (
   configured   BOOLEAN      NOT NULL DEFAULT TRUE,
   -- Identifies the underlying resource, such as a queue, topic or bus.
   target       VARCHAR(2000),
-  -- The end of the current backoff or pause. Relays don't claim from this queue until then.
+  -- The end of the current backoff or pause, or of the lease for a relay's probes. Relays don't
+  -- claim from this queue until then.
   paused_until DATETIME(3)  NOT NULL DEFAULT '1970-01-01',
   -- The number of consecutive times the circuit opened, or 0 if it's closed.
   failures     INT          NOT NULL DEFAULT 0,
@@ -48,7 +49,8 @@ CREATE TABLE IF NOT EXISTS outbox.queue (
   seq             BIGINT       NOT NULL AUTO_INCREMENT,
   destination     VARCHAR(255) NOT NULL,
   event_id        CHAR(36)     NOT NULL,
-  -- When the event can next be claimed. Null if the event is parked or has failed.
+  -- When the event can next be claimed. Null if the event has failed or is parked, which means that
+  -- it's waiting for an earlier event with the same key or for a route.
   next_at         DATETIME(3),
   -- The time from which the event's age is measured.
   due_at          DATETIME(3)  NOT NULL,
@@ -67,7 +69,8 @@ CREATE TABLE IF NOT EXISTS outbox.queue (
   tries           INT          NOT NULL DEFAULT 0,
   -- When the latest attempt was settled.
   tried_at        DATETIME(3),
-  -- The number of consecutive leases that expired while holding this event.
+  -- The number of consecutive leases that expired while holding this event, which suggests that it
+  -- crashed the relay. Leases interrupted by a database restart don't count.
   crashes         INT          NOT NULL DEFAULT 0,
   suspect         BOOLEAN      AS (crashes > 0) STORED NOT NULL,
   -- The replay that queued the event, if any.
@@ -111,7 +114,8 @@ CREATE TABLE IF NOT EXISTS outbox.receipts (
   -- All attempts, including the successful one and those that don't count toward maxAttempts.
   attempts          INT          NOT NULL,
   replay_id         CHAR(36),
-  -- The ID that the destination assigned to the delivered message.
+  -- Set for a delivery. Depending on the destination, it's a message ID, a Kafka partition and
+  -- offset, or 'handed to Debezium'.
   broker_message_id VARCHAR(2000),
   -- The error from the latest unsuccessful attempt, even if the event was later delivered.
   error_code        VARCHAR(2000),

@@ -2,8 +2,8 @@
 -- holds the lock rows for its keys until its transaction ends. Cleanup deletes both rows when it
 -- deletes the key's last event.
 --
--- Don't add a secondary index. Only in the primary key does InnoDB lock a duplicate without also
--- locking the adjacent gap.
+-- Don't add a secondary index. A duplicate there can lock the adjacent gap, whereas a duplicate
+-- primary key locks only its row.
 CREATE TABLE IF NOT EXISTS outbox.writer_locks (
   -- CRC32(lock_key) % 1024. If a transaction rolls back a new key while another transaction is
   -- waiting for it, InnoDB gives the waiting transaction a gap lock. Buckets spread similar keys,

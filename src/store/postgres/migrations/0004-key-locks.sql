@@ -1,5 +1,6 @@
--- While a bulk writer is active, writers lock an ordering key by inserting a row here and
--- immediately deleting it, so other transactions never see the row. See lock_ordering_keys.sql and
+-- Ordering keys normally use advisory locks. While any transaction has too many keys for that,
+-- writers lock a key by inserting a row here and immediately deleting it. Other transactions never
+-- see the row, but inserting the same key makes them wait. See lock_ordering_keys.sql and
 -- lock_key_rows.sql.
 --
 -- The table is unlogged to keep it out of the WAL and publications. Vacuum must not truncate it.

@@ -10,9 +10,10 @@ CREATE FUNCTION outbox.may_hand_over(p_generation VARCHAR(64))
 RETURNS BOOLEAN
 READS SQL DATA
 BEGIN
-  -- Stop handing over after ten seconds to limit how long a snapshot can miss a pause or a replay.
-  -- This also leaves the rest of a long import to the relay. Each event has to skip the queue rows
-  -- that this transaction deleted for the same key, so the work would keep growing.
+  -- Stop handing over when the transaction is ten seconds old. This limits how long its snapshot
+  -- can miss a pause or a replay, and leaves the rest of a long import to the relay. The import
+  -- would otherwise keep slowing down because check_key_idle() scans the queue rows that this
+  -- transaction deleted for the same key.
   DECLARE c_max_age_picoseconds BIGINT DEFAULT 10000000000000;
 
   DECLARE v_thread BIGINT UNSIGNED DEFAULT PS_CURRENT_THREAD_ID();

@@ -42,8 +42,9 @@ BEGIN
     idempotency_key VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.idempotency_key',
     available_at VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.available_at'
   )) e
-  -- Lock keys in bucket order to avoid deadlocks between calls. Events with the same key keep their
-  -- order from the array.
+  -- To avoid deadlocks, all calls must lock keys in the same order. Sort by bucket here, and rely
+  -- on writing.ts to sort the keys within a bucket. Events with the same key keep their order from
+  -- the array.
   ORDER BY CRC32(e.ordering_key) % 1024, e.position
   ON DUPLICATE KEY UPDATE id = events.id;
 
