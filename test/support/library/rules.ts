@@ -96,8 +96,11 @@ const rulesForRestarts: Rules = {
   'an error that invites a retry means that nothing was stored': ({ error, stored }) =>
     !invitesRetry(error) || stored.length === 0,
 
-  'success means that the last step was stored': ({ error, attempts, stored }) =>
-    error !== undefined || stored.includes(findLastAttempt(attempts)?.kept.at(-1) ?? ''),
+  // A caller that calls `tx.commit()` can ignore the errors of its remaining steps and still succeed.
+  'success means that the last step was stored, unless the caller ignored an error': ({ error, attempts, stored }) => {
+    const { errors = [], kept = [] } = findLastAttempt(attempts) ?? {}
+    return error !== undefined || errors.length > 0 || stored.includes(kept.at(-1) ?? '')
+  },
 }
 
 /** Returns the rules violated by a plan's calls. */
