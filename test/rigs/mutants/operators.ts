@@ -154,8 +154,8 @@ export const mutantsOfOperators: readonly Mutant[] = [
     name: 'count-a-blocked-event-twice',
     breaks: 'each blocked event counts as a separate problem, which hides the event that blocks them',
     file: 'src/store/monitor/causes.ts',
-    find: ' AND (q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL)',
-    replace: '',
+    find: 'q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL',
+    replace: 'TRUE',
     killers: [
       { file: 'test/db/queue/backlog-causes.test.ts', test: 'counts each due event once, grouping blocked events' },
     ],
