@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest'
+import type { SqlDatabase } from '../../src/core/ports/index.js'
+import { countAllIfUnmatched, executeOrPreview } from '../../src/operations/actions/execute.js'
+import { runRetry } from '../../src/operations/actions/retry.js'
+import { countQueued } from '../../src/store/actions/actions.js'
+import { readCauses, readCausesOfOldest } from '../../src/store/monitor/causes.js'
 import { writeEvents } from '../support/database/mysql-writers.js'
-import { planTables, startPlanRig } from '../support/database/plan-rig.js'
+import { type MeasuredSession, planTables, startPlanRig } from '../support/database/plan-rig.js'
+import { installEmptyInbox } from '../support/database/pruning.js'
 import { cleanUpOnce, retryAfter, delivered, failed, ids } from '../support/database/queue-rig.js'
 
 // A call's work depends on its batch size, regardless of table sizes and planner statistics.
@@ -53,20 +59,26 @@ const histories: Histories = {
   'are fresh': [addBacklog, analyze],
 }
 
+async function setUpHistory(steps: Histories[string]): Promise<MeasuredSession> {
+  await rig.empty()
+  for (const step of steps) {
+    await step()
+  }
+  return rig.newSession({ countsPlanRows: true })
+}
+
 // MySQL also counts rows in a call's temporary tables.
 const allowedEntries = rig.engine === 'postgres' ? BACKLOG / 3 : (BACKLOG * 2) / 3
 
 test.each(Object.entries(histories))(
   'no frequently run statement scans a table when the planner statistics %s',
   async (_, steps) => {
-    await rig.empty()
-    for (const step of steps) {
-      await step()
-    }
-    const { claim, settle, write, act, store, measure } = await rig.newSession()
+    const { claim, settle, write, act, store, measure } = await setUpHistory(steps)
     const expectBounded = async <Result>(name: string, call: () => Promise<Result>): Promise<Result> => {
-      const { result, entries } = await measure(call)
+      const { result, entries, planRows } = await measure(call)
       expect.soft(entries, name).toBeLessThan(allowedEntries)
+      // Each row passes through multiple nodes, and a call may compare its batch with itself.
+      expect.soft(planRows, name).toBeLessThan(3 * BATCH * BATCH)
       return result
     }
 
@@ -98,11 +110,7 @@ test.each(Object.entries(histories))(
 test.each(Object.entries(histories))(
   'a replay does not scan a table for each receipt when the planner statistics %s',
   async (_, steps) => {
-    await rig.empty()
-    for (const step of steps) {
-      await step()
-    }
-    const { claim, settle, act, measure } = await rig.newSession()
+    const { claim, settle, act, measure } = await setUpHistory(steps)
     await settle('q', await claim('q', { maxRows: BATCH }), delivered)
     await act('discard', { ids: ids(await claim('q', { maxRows: BATCH, leaseMs: 0 })) })
 
@@ -110,15 +118,108 @@ test.each(Object.entries(histories))(
     const filters = [{}, { destination: 'q' }, { destination: 'q', eventType: 'A' }, period]
     for (const status of ['delivered', 'discarded']) {
       for (const filter of filters) {
-        const { result, entries } = await measure(() => act('replay', { ...filter, status }, { maxRows: 10 }))
+        const { result, entries, planRows } = await measure(() => act('replay', { ...filter, status }, { maxRows: 10 }))
 
         expect(result).toBe(10)
         // A replay can read every receipt with a few lookups each. One scan per match would exceed this limit.
         expect.soft(entries, JSON.stringify({ ...filter, status })).toBeLessThan(5 * BACKLOG)
+        expect.soft(planRows, JSON.stringify({ ...filter, status })).toBeLessThan(5 * BACKLOG)
       }
     }
   },
 )
+
+test.each(Object.entries(histories))(
+  "an operator's summary of the backlog does not compare pairs of events when the planner statistics %s",
+  async (_, steps) => {
+    const { claim, executor, measure } = await setUpHistory(steps)
+    await claim('q', { maxRows: 500, leaseMs: 3_600_000 })
+    // The planner now expects one lease, but doesn't know how many events it holds.
+    await query(`ANALYZE ${rig.engine === 'mysql' ? 'TABLE' : ''} outbox.leases`)
+
+    const causes = await measure(() => readCauses(executor, 'outbox'))
+    const oldest = await measure(() => readCausesOfOldest(executor, 'outbox', ['q']))
+    const counts = await measure(() => countQueued(executor, 'outbox', { destination: 'q', status: 'pending' }))
+    const rerouted = await measure(() => countQueued(executor, 'outbox', { destination: 'q', to: 'other' }))
+
+    // The first and last keys have one event, and all others have two.
+    const cause = { destination: 'q', events: BACKLOG / 2 + 1, behind: BACKLOG / 2 - 1 }
+    expect(causes.result).toContainEqual(expect.objectContaining(cause))
+    expect(oldest.result).toMatchObject([cause])
+    expect(counts.result).toMatchObject([{ held: 500 }])
+    // Comparing each event with the leased events or with the keys would take at least 250 rows per event.
+    for (const [name, { planRows }] of Object.entries({ causes, oldest, counts, rerouted })) {
+      expect.soft(planRows, name).toBeLessThan(50 * BACKLOG)
+    }
+  },
+)
+
+test.each(Object.entries(histories))(
+  'a retry or replay by ID does not scan a table for each event when the planner statistics %s',
+  async (_, steps) => {
+    const { claim, settle, act, executor, measure } = await setUpHistory(steps)
+    const deliveredEvents = await claim('q', { maxRows: 10 })
+    await settle('q', deliveredEvents, delivered)
+    const failedEvents = await claim('q', { maxRows: 1 })
+    await settle('q', failedEvents, failed)
+    const database = executor as SqlDatabase
+
+    const retry = await measure(async () => {
+      const report = await runRetry(
+        (intent, execution) => executeOrPreview(database, 'outbox', intent, execution),
+        { ids: ids(failedEvents) },
+        { actor: 'test', reason: 'test', maxRows: BATCH },
+      )
+      return (await countAllIfUnmatched(database, 'outbox', report)).result.events
+    })
+    const replay = await measure(() => act('replay', { ids: ids(deliveredEvents) }))
+
+    expect(retry.result).toBe(1)
+    expect(replay.result).toBe(10)
+    expect.soft(retry.planRows, 'retry').toBeLessThan(allowedEntries)
+    // If the statistics describe nearly empty tables, a replay can scan them a few times, but not once per ID.
+    expect.soft(replay.planRows, 'replay').toBeLessThan(5 * BACKLOG)
+  },
+)
+
+test('the status view does not scan a table when filtered by an indexed column', async () => {
+  const session = await setUpHistory([addHistory, analyze])
+  const id = crypto.randomUUID()
+  await query(`INSERT INTO outbox.events (id, event_type, aggregate_id, ordering_key, payload)
+    VALUES ('${id}', 'Rare', 'order-42', 'customer-7', '{}')`)
+  await addReceipts(`'${id}'`, series(1))
+
+  const filters = [`id = '${id}'`, `aggregate_id = 'order-42'`, `ordering_key = 'customer-7'`, `event_type = 'Rare'`]
+  for (const filter of filters) {
+    const sql = `SELECT * FROM outbox.status WHERE ${filter} ORDER BY destination`
+    const { result, planRows } = await session.measure(() => session.query(sql))
+
+    expect(result).toMatchObject([
+      { id, status: 'delivered' },
+      { id, status: 'pending' },
+    ])
+    expect.soft(planRows, filter).toBeLessThan(BACKLOG / 10)
+  }
+})
+
+test('a search for missed events does not scan an inbox that was analyzed while empty', async () => {
+  const receipts = 1000
+  const { store, measure } = await setUpHistory([() => installEmptyInbox(rig.engine, rig.session)])
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, event_type, seq)
+    SELECT ${uuid}, 'q', ${rig.nowPlusMs('(-1000 * i)')}, 'delivered', 1, 'A', i FROM ${series(receipts)}`)
+  const recordAllButOne = `INSERT INTO outbox.inbox_events (consumer, event_id)
+    SELECT 'stock', event_id FROM outbox.receipts WHERE seq > 1`
+  await query(`${recordAllButOne} LIMIT 10`)
+  await query('DELETE FROM outbox.inbox_events')
+  await query(`${rig.engine === 'mysql' ? 'ANALYZE TABLE' : 'VACUUM (ANALYZE, TRUNCATE off)'} outbox.inbox_events`)
+  await query(recordAllButOne)
+
+  const consumer = { name: 'stock', types: [{ eventType: 'A', sinceMs: 0 }] }
+  const { result, planRows } = await measure(() => store.findMissedEvents({ consumer, fromMs: 0, untilMs: Date.now() }))
+
+  expect(result.events).toBe(1)
+  expect(planRows).toBeLessThan(20 * receipts)
+})
 
 /**
  * Writes, delivers and deletes 40 events with idempotency keys. Returns the entries read by each step.

@@ -1,6 +1,7 @@
 import { afterAll, inject } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { outboxDatabase } from './outbox-sql.js'
+import { startCountingPlanRows } from './plan-rows.js'
 import { mysqlQueueRig, queueCalls, type QueueCalls, type QueueRig } from './queue-rig.js'
 
 /** The work of one call, counted by the server, so that it does not depend on the speed of the machine. */
@@ -11,6 +12,11 @@ export interface Reads {
   readonly entries: number
   /** Full scans of the potentially large tables, even when empty. Only PostgreSQL counts them. */
   readonly tableScans: number | undefined
+  /**
+   * Rows that plan nodes returned or discarded. Unlike `entries`, this includes repeated scans of a CTE. On PostgreSQL,
+   * it requires `countsPlanRows`. On MySQL, it equals `entries`, which already includes temporary tables.
+   */
+  readonly planRows: number | undefined
 }
 
 export interface MeasuredSession extends QueueCalls {
@@ -23,7 +29,7 @@ export interface PlanRig {
   /** A session that keeps its cached plans for the entire test file. */
   readonly session: MeasuredSession
   /** Returns a session with no cached plans. */
-  readonly newSession: () => Promise<MeasuredSession>
+  readonly newSession: (options?: { readonly countsPlanRows?: boolean }) => Promise<MeasuredSession>
   /** Removes all events and resumes all destinations. */
   readonly empty: () => Promise<void>
   /** Runs a function while another session holds a snapshot, which keeps all dead rows. */
@@ -78,8 +84,10 @@ async function setUpPostgres(name: string): Promise<Omit<PlanRig, 'empty'>> {
   afterAll(() => server.stop())
   const database = await outboxDatabase(name, server.url())
 
-  const newSession = async (): Promise<MeasuredSession> => {
-    const calls = queueCalls((await database.open()).client)
+  const newSession = async ({ countsPlanRows = false } = {}): Promise<MeasuredSession> => {
+    const { client } = await database.open()
+    const calls = queueCalls(client)
+    const takePlanRows = countsPlanRows ? await startCountingPlanRows(client) : undefined
     const readCounters = async () => {
       const [counters] = await calls.query<{ rows: number; entries: number; scans: number }>(`SELECT
           sum(seq_tup_read + idx_tup_fetch)::int AS rows,
@@ -95,10 +103,18 @@ async function setUpPostgres(name: string): Promise<Omit<PlanRig, 'empty'>> {
       measure: async (call) => {
         await calls.query('BEGIN')
         const before = await readCounters()
+        takePlanRows?.()
         const result = await call()
+        const planRows = takePlanRows?.()
         const { rows, entries, scans } = await readCounters()
         await calls.query('COMMIT')
-        return { result, rows: rows - before.rows, entries: entries - before.entries, tableScans: scans - before.scans }
+        return {
+          result,
+          rows: rows - before.rows,
+          entries: entries - before.entries,
+          tableScans: scans - before.scans,
+          planRows,
+        }
       },
     }
   }
@@ -154,7 +170,7 @@ async function setUpMysql(url: string): Promise<Omit<PlanRig, 'empty'>> {
       const before = await readCounters()
       const result = await call()
       const rows = (await readCounters()) - before
-      return { result, rows, entries: rows, tableScans: undefined }
+      return { result, rows, entries: rows, tableScans: undefined, planRows: rows }
     },
   }
 

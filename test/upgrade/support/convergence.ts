@@ -204,7 +204,6 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     const transaction = await dataApi.begin()
     try {
       await outbox.write(transaction, [{ eventType: 'Before', orderingKey: 'open', idempotencyKey: 'i', payload: {} }])
-      await transaction.execute({ sql: `SELECT * FROM ${schema}.status`, repeatable: false })
 
       await upgrade(schema)
       await write(schema)
