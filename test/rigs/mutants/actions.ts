@@ -55,7 +55,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     name: 'replay-in-the-order-of-discards',
     breaks: "a key's first event is replayed last because it was in flight when the others were discarded",
     file: CHOOSE,
-    find: "CASE WHEN f.status = 'discarded' THEN m.seq END, ",
+    find: `CASE WHEN f.status = 'discarded' OR f."missedBy" IS NOT NULL THEN m.seq END, `,
     replace: '',
     mysql: { file: MYSQL_OPERATIONS, find: "'m.seq, m.at'", replace: "'m.at, m.seq'" },
     killers: [{ file: ORDER, test: 'restores commit order' }],

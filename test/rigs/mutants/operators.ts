@@ -65,7 +65,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     name: 'replay-without-an-order',
     breaks: 'events with the same key are replayed in ID order',
     file: postgresFunction('choose'),
-    find: "ORDER BY CASE WHEN f.status = 'discarded' THEN m.seq END, m.at, m.seq, m.event_id",
+    find: `ORDER BY CASE WHEN f.status = 'discarded' OR f."missedBy" IS NOT NULL THEN m.seq END, m.at, m.seq, m.event_id`,
     replace: 'ORDER BY m.event_id',
     killers: [
       {
