@@ -1,5 +1,5 @@
 // Measures `status` and `replay --missed-by` for a gap at the start of a million deliveries, which is the worst case.
-// Fails if a statement reads as many rows as the history has.
+// Fails if a statement reads more than 30% as many rows as the history has.
 import { randomUUID } from 'node:crypto'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { createSerializer } from '../../src/db/shared/transaction.js'
@@ -49,7 +49,7 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
     unit: 'rows',
     value: Math.max(...reads),
     baseline: { name: 'deliveries', value: historyEvents },
-    target: { atMost: 0.9 },
+    target: { atMost: 0.3 },
     isGuarantee: historyEvents >= HISTORY_EVENTS,
   })
   return results
