@@ -11,6 +11,7 @@ const section = readSections().get('guide/other-libraries.md#Drizzle on the Data
 const statements = /```sql\n([^`]*)/.exec(section)![1]!.split(';').slice(0, -1)
 
 const program = `
+  import assert from 'node:assert/strict'
   import { createDataApiDatabase } from 'aurora-outbox-relay/data-api'
   import { startLocalStack } from 'aurora-outbox-relay/local'
 
@@ -26,6 +27,7 @@ const program = `
     for (const sql of ${JSON.stringify(statements)}) await run(sql)
     await run("INSERT INTO stock VALUES ('book', 0)")
 
+    await assert.rejects(orders.handler({ id: 1.5, sku: 'book' }), /id must be an integer/)
     for (const id of [42, 42]) await orders.handler({ id, sku: 'book' })
     await stack.invoke('relay')
     const batch = await stack.receive('bus')

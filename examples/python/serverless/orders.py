@@ -25,5 +25,8 @@ def place_order(tx: Transaction, order_id: str, sku: str, quantity: int) -> None
 
 
 def handler(order: dict[str, Any], context: LambdaContext) -> dict[str, str]:
+    for field, expected in {"orderId": str, "sku": str, "quantity": int}.items():
+        if type(order.get(field)) is not expected:
+            raise ValueError(f"{field} must be of type {expected.__name__}")
     transaction(lambda tx: place_order(tx, order["orderId"], order["sku"], order["quantity"]), context)
     return {"orderId": order["orderId"]}

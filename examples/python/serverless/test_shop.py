@@ -253,7 +253,13 @@ def test_a_query_sees_the_changes_of_its_transaction():
 
 def test_a_refused_parameter_is_not_quoted():
     with pytest.raises(TypeError, match="^a parameter is a float: pass a string, and cast it in the SQL$"):
-        place(quantity=19.9)
+        outbox.transaction(lambda tx: tx.query("SELECT :price AS price", price=19.9), Context())
+
+
+@pytest.mark.parametrize(("field", "value"), [("quantity", 1.5), ("quantity", True), ("sku", 7)])
+def test_a_request_with_a_wrong_type_is_rejected(field, value):
+    with pytest.raises(ValueError, match=f"^{field} must be of type"):
+        place(**{field: value})
 
 
 def test_a_transaction_gives_up_before_the_function_ends():
