@@ -156,9 +156,20 @@ function encodeTime(text: string): string {
   if (text.endsWith('infinity')) {
     throw new DataApiFault('InternalFailure', '')
   }
-  return JSON.stringify(
-    text.replace(/\+00$/, '').replace(/(?<=\.)\d+/, (digits) => digits.padEnd(digits.length > 3 ? 6 : 3, '0')),
-  )
+  return JSON.stringify(toUtc(text).replace(/(?<=\.)\d+/, (digits) => digits.padEnd(digits.length > 3 ? 6 : 3, '0')))
+}
+
+/** PostgreSQL formats a `timestamptz` in the session's time zone. Historical offsets include seconds. */
+function toUtc(text: string): string {
+  const [, date, time, fraction = '', sign, offset] = /^(\d{4}-\S+) ([\d:]+)(\.\d+)?([+-])([\d:]+)$/.exec(text) ?? []
+  if (offset === undefined) {
+    return text.replace(/\+00$/, '')
+  }
+
+  const [hours = 0, minutes = 0, seconds = 0] = offset.split(':').map(Number)
+  const offsetMs = (hours * 3600 + minutes * 60 + seconds) * (sign === '-' ? -1000 : 1000)
+  const instant = new Date(Date.parse(`${date}T${time}Z`) - offsetMs)
+  return instant.toISOString().replace('T', ' ').replace('.000Z', fraction)
 }
 
 const ARRAYS = {
