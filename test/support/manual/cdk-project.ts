@@ -32,6 +32,7 @@ export function writeCdkProject(folder: string): number {
   for (const driver of DRIVERS) {
     write(`drivers/${driver}.ts`, buildDriverModule(driver))
   }
+  write('drivers/stub.ts', STUB_MODULE)
 
   let blockCount = 0
   for (const page of compiledPages()) {
@@ -50,6 +51,14 @@ const buildDriverModule = (driver: string): string => `
   export const outbox = createOutbox()
   export const inbox = createInbox({ database: undefined as never })
   export const handlers = [sqsHandler(inbox, {}), sqsRecordHandler(inbox, {}), eventHandler(inbox, {})] as const
+`
+
+/** The compiler must be able to name the inferred type of the stub's parameter. */
+const STUB_MODULE = `
+  import type { DataApiDatabase } from 'aurora-outbox-relay/data-api'
+  export const stub = {
+    execute: async (statement) => ({ rows: [{ sql: statement.sql }], updatedRows: 0, repeated: false }),
+  } satisfies Partial<DataApiDatabase>
 `
 
 /** Exports a block's values because only then must the compiler name their types. */

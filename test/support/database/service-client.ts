@@ -1,0 +1,18 @@
+import { inject } from 'vitest'
+import { createDataApiDatabase, createRdsDataClient } from '../../../src/client/drivers/data-api.js'
+import { startTestDataApi } from './data-api.js'
+import { startMysqlDataApi } from './mysql.js'
+
+/** Starts a Data API on the project's engine, and connects to it using the public client. */
+export async function startServiceClient() {
+  const isMysql = (inject('mysqlUrl') as string | undefined) !== undefined
+  const api = await (isMysql ? startMysqlDataApi() : startTestDataApi())
+
+  const { resourceArn, secretArn } = api
+  const options = { resourceArn, secretArn, database: api.database, client: createRdsDataClient(api.clientConfig) }
+  const database = createDataApiDatabase(options)
+  const query = async (sql: string, parameters?: object) =>
+    (await database.execute({ sql, parameters, repeatable: false })).rows
+
+  return { api, isMysql, options, database, query }
+}
