@@ -6,6 +6,7 @@ import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import type { convergenceRig } from './convergence.js'
 import { loadRelease, type Release } from './released.js'
 import { schemaVersions, shouldTestAllReleases, type ReleasedCommit } from './releases.js'
@@ -33,14 +34,16 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
     ])
   }
 
-  const expectRollbackToSucceed = async (release: Release, schema: string): Promise<void> => {
+  /** Returns the files that the release's migration applied. */
+  const rollBackAndVerify = async (release: Release, schema: string): Promise<readonly string[]> => {
     const env = { ...process.env, OUTBOX_DATABASE_URL: url.href, OUTBOX_SCHEMA: schema, OUTBOX_INSTALLATION: 'test' }
     const runCli = async (...args: string[]): Promise<unknown> => {
       const { stdout } = await promisify(execFile)(process.execPath, [release.cli, ...args, '--json'], { env })
       return JSON.parse(stdout)
     }
 
-    expect(await runCli('migrate')).toMatchObject({ applied: [], schemaVersion })
+    const report = (await runCli('migrate')) as { applied: string[] }
+    expect(report).toMatchObject({ schemaVersion })
     expect(await runCli('migrate', '--inbox')).toMatchObject({ applied: [] })
 
     // Doctor fails without a recent heartbeat.
@@ -50,6 +53,7 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
     // The rollback leaves nothing for this release to repair.
     expect(await rig.doctor(schema)).toMatchObject({ ok: true })
     expect((await converge(schema)).applied).toEqual([])
+    return report.applied
   }
 
   describe.each(commits)('while a write transaction is open, release %s', (commit) => {
@@ -70,7 +74,7 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
       await upgrade(schema)
       expect((await migrateInbox(database, context(schema))).applied).toEqual([])
 
-      await expectRollbackToSucceed(release, schema)
+      expect(await rollBackAndVerify(release, schema)).toEqual([])
     })
 
     test('can be deployed over a new installation', async () => {
@@ -79,7 +83,11 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
       await migrateInbox(database, context(schema))
       await openWriteTransaction(schema)
 
-      await expectRollbackToSucceed(release, schema)
+      const appliedFiles = await rollBackAndVerify(release, schema)
+
+      // On MySQL, an earlier release adds its own versions of the routines that have changed since.
+      const allowedFiles = engine === 'mysql' ? Object.keys(mysqlRoutines).map((name) => `functions/${name}.sql`) : []
+      expect(appliedFiles.filter((file) => !allowedFiles.includes(file))).toEqual([])
     })
   })
 }
