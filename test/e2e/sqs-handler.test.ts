@@ -240,6 +240,8 @@ describe('an SQS message that a consumer fails to handle', () => {
   })
 
   it('is also reported as failed by the Powertools batch processors', async () => {
+    const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
+    onTestFinished(() => log.mockRestore())
     const recordHandler = sqsRecordHandler(inbox, { Reserved: createFlakyHandler() })
     const fifo = new SqsFifoPartialProcessorAsync()
     const handler = (batch: SQSEvent) => processPartialResponse(batch, recordHandler, fifo, { skipGroupOnError: true })
@@ -255,6 +257,7 @@ describe('an SQS message that a consumer fails to handle', () => {
     await invoke('queue', (batch) => processPartialResponse(batch, recordHandler, new BatchProcessor(EventType.SQS)))
     expect(await readStock()).toContain('c')
     expect(await clients.take('queue', 1)).toEqual(['secret'])
+    expect(log).toHaveBeenCalledTimes(2)
   })
 })
 
