@@ -33,12 +33,17 @@ export class RestartTracker {
 
   /** Returns the engines on which a statement might commit work. */
   #predictCommit(sql: string, control: TransactionControl | undefined): AffectedEngines {
+    // On MySQL, enabling autocommit can commit both earlier and later statements.
+    if (/autocommit/i.test(sql)) {
+      return 'on-any-engine'
+    }
+
     const hasWork = this.#transaction === 'has-work'
     if (control === 'commit' || control === 'rollback') {
       return hasWork && control === 'commit' ? 'on-any-engine' : 'none'
     }
     if (control === 'begin' || affectsOnlySession(sql)) {
-      return hasWork && (control === 'begin' || /autocommit/i.test(sql)) ? 'only-on-mysql' : 'none'
+      return hasWork && control === 'begin' ? 'only-on-mysql' : 'none'
     }
 
     // Work between two transactions is autocommitted, and a procedure can hide a commit.

@@ -32,6 +32,7 @@ it.each([
 it.each([
   ['SET @tenant = 1', false],
   ['SET autocommit = 1', true],
+  ['SET autocommit = IF(1, 1, 0)', true],
 ])('if %s precedes a restart on MySQL, whether it prevents a retry is %s', async (setting, preventsRetry) => {
   const tracker = new EarlyEndTracker({ serverVersion: () => Promise.resolve('8.0.39') } as never)
 
@@ -40,4 +41,14 @@ it.each([
   }
 
   expect(await tracker.preventsRetry()).toBe(preventsRetry)
+})
+
+it('prevents a retry if autocommit is enabled after a restart on MySQL', async () => {
+  const tracker = new EarlyEndTracker({ serverVersion: () => Promise.resolve('8.0.39') } as never)
+
+  for (const sql of ['SELECT 1', 'ROLLBACK', 'BEGIN', 'SET autocommit = 1', 'UPDATE stock SET reserved = 1']) {
+    await tracker.noteSuccess(sql, false)
+  }
+
+  expect(await tracker.preventsRetry()).toBe(true)
 })
