@@ -72,3 +72,8 @@ accept<DataApiTransaction['execute']>((_: string | SqlStatement, values?: SqlRow
 accept<(text: string, values?: SqlRow) => Promise<SqlResult>>(tx.execute)
 accept<Pick<DataApiDatabase, 'execute'>>(tx)
 accept(<Values extends SqlRow>(values: Values) => tx.execute(sql, values))
+
+// A value whose type is inferred from its context still compiles.
+declare const readSetting: <Value>(name: string) => Value
+await tx.execute(sql, { id: readSetting('id') })
+await tx.execute(sql, { id: await new Promise((resolve) => resolve(1)) })
