@@ -24,6 +24,9 @@ const cycle: Record<string, unknown> = {}
 cycle['SECRET'] = cycle
 
 const invalidValues: [description: string, value: unknown][] = [
+  ['a Buffer inside an array', { files: [Buffer.from('SECRET')] }],
+  ['undefined inside an array', { ids: [1, undefined] }],
+  ['a function inside an object', { at: Date.now }],
   ['undefined', undefined],
   ['NaN', NaN],
   ['Infinity', Infinity],
