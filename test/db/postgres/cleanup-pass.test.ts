@@ -90,7 +90,7 @@ describe('cleanup', () => {
     ])
     expect(await rig.api.db.query('SELECT 1 FROM outbox.receipts')).toHaveLength(6)
     expect(await rig.api.db.query('SELECT kind, totals FROM outbox.passes ORDER BY started_at DESC LIMIT 1')).toEqual([
-      { kind: 'cleanup', totals },
+      { kind: 'cleanup', totals: { ...totals, retentionSeconds: 7 * 86_400 } },
     ])
   })
 
