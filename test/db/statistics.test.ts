@@ -189,7 +189,11 @@ test('the status view does not scan a table when filtered by an indexed column',
     VALUES ('${id}', 'Rare', 'order-42', 'customer-7', '{}')`)
   await addReceipts(`'${id}'`, series(1))
 
-  const filters = [`id = '${id}'`, `aggregate_id = 'order-42'`, `ordering_key = 'customer-7'`, `event_type = 'Rare'`]
+  const filters = [`id = '${id}'`]
+  // MySQL's status.sql explains why it doesn't use the other indexes.
+  if (rig.engine === 'postgres') {
+    filters.push(`aggregate_id = 'order-42'`, `ordering_key = 'customer-7'`, `event_type = 'Rare'`)
+  }
   for (const filter of filters) {
     const sql = `SELECT * FROM outbox.status WHERE ${filter} ORDER BY destination`
     const { result, planRows } = await session.measure(() => session.query(sql))

@@ -1,4 +1,4 @@
-// The upgrade from 0.13.0 replaces the status view, which requires an exclusive lock on the view.
+// On PostgreSQL, the upgrade from 0.13.0 replaces the status view, which requires an exclusive lock on the view.
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { describe, expect, inject, onTestFinished, test, vi } from 'vitest'
@@ -29,9 +29,7 @@ const writer = await rig.openSession()
 // This is shorter than the migration's lock timeout, so a write fails if it queues behind the migration.
 await writer.query(isMysql ? 'SET lock_wait_timeout = 1' : `SET lock_timeout = '1s'`)
 
-const WAITING_FOR_VIEW = isMysql
-  ? `SELECT 1 FROM information_schema.processlist WHERE state LIKE '%metadata lock' AND info LIKE '%VIEW%status%'`
-  : `SELECT 1 FROM pg_locks WHERE relation = 'outbox.status'::regclass AND NOT granted`
+const WAITING_FOR_VIEW = `SELECT 1 FROM pg_locks WHERE relation = 'outbox.status'::regclass AND NOT granted`
 
 const dropSchema = (name: string) => query(`DROP SCHEMA IF EXISTS ${name} ${isMysql ? '' : 'CASCADE'}`)
 
@@ -85,7 +83,7 @@ describe('upgrading from 0.13.0', () => {
     ['the migrator', () => runMigrator(migrate)],
     // Unlike the migrator, the script must be rerun after a lock timeout.
     ['the printed script', () => vi.waitFor(runPrintedUpgrade, { timeout: 110_000 })],
-  ])('with %s fails no write while it waits for a reader of the status view', async (_, upgrade) => {
+  ])('with %s fails no write while a transaction has read the status view', async (_, upgrade) => {
     await installRelease()
     const originalView = await describeView()
     await longWriter.query('BEGIN')
@@ -95,7 +93,12 @@ describe('upgrading from 0.13.0', () => {
 
     // While the upgrade waits, everyone can write, including the transaction that it's waiting for.
     const upgrading = upgrade()
-    await expect.poll(() => query(WAITING_FOR_VIEW)).toHaveLength(1)
+    if (isMysql) {
+      // MySQL's view is unchanged, so there's nothing to wait for.
+      await upgrading
+    } else {
+      await vi.waitUntil(async () => (await query(WAITING_FOR_VIEW)).length > 0, { timeout: 60_000 })
+    }
     await writer.write('During', 'b')
     await reader.write('During', 'c')
     await longWriter.write('During', 'a')
@@ -125,7 +128,6 @@ describe('upgrading from 0.13.0', () => {
     await runMigrator(migrate)
     await query(`CREATE VIEW reports.released_status AS ${definition!.text}`)
 
-    // MySQL reparses a filter to push it down, so use a key that requires escaping.
     const key = `größe's \\ 📦`
     for (const type of ['Delivered', 'Replayed', 'Redelivered']) {
       await rig.write(type, key)
