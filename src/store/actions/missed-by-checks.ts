@@ -53,7 +53,8 @@ export async function requireConsumer(
   if (!(await hasInboxRecords(executor, schema, name, options))) {
     const advice =
       'Check the name and schema that the consumer passes to createInbox. If it has never handled an event, ' +
-      `replay by period instead: replace ${FLAG} with --destination`
+      `replay by period instead: replace ${FLAG} with --destination, naming the destination that it reads from. ` +
+      'That replay includes every event type'
     throw new ConfigurationError(FLAG, `${subject}, but the inbox has no records with this name. ${advice}`)
   }
   return consumer
