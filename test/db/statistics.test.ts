@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { countAllIfUnmatched, executeOrPreview } from '../../src/operations/actions/execute.js'
 import { runRetry } from '../../src/operations/actions/retry.js'
-import { countQueued } from '../../src/store/actions/actions.js'
+import { countQueued, readActionProgress } from '../../src/store/actions/actions.js'
 import { readCauses, readCausesOfOldest } from '../../src/store/monitor/causes.js'
 import { writeEvents } from '../support/database/mysql-writers.js'
 import { type MeasuredSession, planTables, startPlanRig } from '../support/database/plan-rig.js'
@@ -181,6 +181,33 @@ test.each(Object.entries(histories))(
     expect.soft(replay.planRows, 'replay').toBeLessThan(5 * BACKLOG)
   },
 )
+
+const analyzeWhileShort = rig.engine === 'postgres' ? [addBacklog, () => deleteAllBut(5), analyze] : [analyze]
+
+test("an action's progress does not scan tables that were analyzed while short", async () => {
+  const { claim, settle, act, executor, measure } = await setUpHistory([...analyzeWhileShort, addBacklog])
+  const request = crypto.randomUUID()
+  const failedEvents = await claim('q', { maxRows: 20 })
+  await settle('q', failedEvents, failed)
+  await act('redrive', { ids: ids(failedEvents) }, { request })
+
+  const { result, planRows } = await measure(() => readActionProgress(executor, 'outbox', [request]))
+
+  expect(result.waiting).toBe(20)
+  expect(planRows).toBeLessThan(allowedEntries)
+})
+
+test("the status view finds a key's first event without reading its others if the queue was analyzed while short", async () => {
+  const session = await setUpHistory([...analyzeWhileShort, () => addBacklog({ key: `'hot'` })])
+  const [id] = await session.write('A', 'hot')
+
+  const { result, planRows } = await session.measure(() =>
+    session.query(`SELECT waits_for FROM outbox.status WHERE id = '${id}'`),
+  )
+
+  expect(result[0]?.['waits_for']).toContain('of its ordering key')
+  expect(planRows).toBeLessThan(allowedEntries)
+})
 
 test('the status view does not scan a table when filtered by an indexed column', async () => {
   const session = await setUpHistory([addHistory, analyze])
