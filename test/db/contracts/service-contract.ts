@@ -50,7 +50,7 @@ export function describeDataApiService(
       await expect(runWithoutAwait((tx) => outbox.write(tx, [{ ...event, eventType: '' }]))).rejects.toThrow(
         'eventType',
       )
-      await expect(runWithoutAwait((tx) => tx.execute('SELECT :n', { n: 0.5 }))).rejects.toThrow('not an integer')
+      await expect(runWithoutAwait((tx) => tx.execute('SELECT :n', { n: NaN }))).rejects.toThrow('"n" is NaN')
 
       await runWithoutAwait((tx) => outbox.write(tx, [event]))
       expect(await countOrdersAndEvents()).toEqual([1, 1])
