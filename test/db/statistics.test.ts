@@ -200,6 +200,8 @@ test("an action's progress does not scan tables that were analyzed while short",
 test("the status view finds a key's first event without reading its others if the queue was analyzed while short", async () => {
   const session = await setUpHistory([...analyzeWhileShort, () => addBacklog({ key: `'hot'` })])
   const [id] = await session.write('A', 'hot')
+  // With stale statistics, the view can scan the receipts once, which would hide what it reads from the queue.
+  await query(`ANALYZE ${rig.engine === 'mysql' ? 'TABLE' : ''} outbox.receipts`)
 
   const { result, planRows } = await session.measure(() =>
     session.query(`SELECT waits_for FROM outbox.status WHERE id = '${id}'`),
@@ -232,6 +234,20 @@ test('the status view does not scan a table when filtered by an indexed column',
     expect.soft(planRows, filter).toBeLessThan(BACKLOG / 10)
   }
 })
+
+test.runIf(rig.engine === 'postgres')(
+  "the status view stays below PostgreSQL's threshold for JIT compilation when filtered by status",
+  async () => {
+    const session = await setUpHistory([addHistory, analyze])
+
+    const [row] = await session.query<{ 'QUERY PLAN': [{ Plan: { 'Total Cost': number } }] }>(
+      `EXPLAIN (FORMAT JSON) SELECT * FROM outbox.status WHERE status = 'failed'`,
+    )
+
+    // This is the default value of jit_above_cost.
+    expect(row?.['QUERY PLAN'][0].Plan['Total Cost']).toBeLessThan(100_000)
+  },
+)
 
 test('a search for missed events does not scan an inbox that was analyzed while empty', async () => {
   const receipts = 1000
