@@ -66,6 +66,17 @@ test("the ALTER ROLE example increases a local user's idle timeout", async () =>
   expect(rows).toEqual([{ idle_in_transaction_session_timeout: '2min' }])
 })
 
+test('the documented fault runs a callback twice and commits it once', async () => {
+  const [example] = blocksBelow('docs/guide/test-your-service.md', '### Force a rerun', 'ts')
+  let runs = 0
+
+  await runExample(example!, { stack })
+  await database.transaction((tx) => createOutbox().write(tx, [{ eventType: 'OrderPlaced', payload: { run: ++runs } }]))
+  await stack.invoke('relay')
+
+  expect((await stack.receive('raw')).Records.map(({ body }) => body)).toEqual(['{"run":2}'])
+})
+
 test("the documented reset lets a test reuse an undelivered event's keys", async () => {
   const event = { eventType: 'OrderPlaced', orderingKey: 'order-42', idempotencyKey: 'OrderPlaced:42' }
   const write = (payload: object) => database.transaction((tx) => createOutbox().write(tx, [{ ...event, payload }]))
