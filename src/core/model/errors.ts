@@ -102,7 +102,7 @@ export class SchemaError extends OutboxError {
   }
 }
 
-/** Thrown when an event could never be delivered or a received message isn't a valid event. Nothing is written. */
+/** Thrown when an event has an invalid field or a received message isn't a valid event. Nothing is written. */
 export class InvalidEventError extends OutboxError {
   /** The `name` of its instances. */
   static override readonly name: string = 'InvalidEventError'

@@ -33,8 +33,8 @@ export interface ReceivedEvent<Data = any> {
 }
 
 /**
- * A function that processes an event in the open transaction `tx`. It must not have side effects outside the
- * transaction.
+ * A function that processes an event in the open transaction `tx`. It can run more than once, so use an idempotency
+ * key for any call outside the transaction.
  */
 // oxlint-disable-next-line typescript/no-explicit-any -- see above
 export type EventHandler<Tx, Data = any> = (event: ReceivedEvent<Data>, tx: Tx) => Promise<unknown>
