@@ -1,6 +1,8 @@
 // The runbook's section for the missed events alarm. The reader takes each value from `outbox status`.
 import { expect } from 'vitest'
 import type { Check } from '../../../../src/operations/format/checks.js'
+import { addSubscriber, DECLARATION_STEP, limitToTypes } from '../event-types.js'
+import { parseSectionCommands, readSections } from '../manual.js'
 import { nothing, type Reader, type Row, without } from '../row.js'
 import type { Shop } from '../shop.js'
 
@@ -11,10 +13,10 @@ async function readMissedCheck(shop: Shop): Promise<Check> {
   return checks.find(({ name }) => name === 'missed')!
 }
 
-/** Declares a consumer with no grace period. Returns a function that makes its queue a destination. */
-async function declareConsumer(shop: Shop, name: string): Promise<() => Promise<void>> {
+/** Declares a consumer whose check starts now. Returns a function that makes its queue a destination. */
+async function declareConsumer(shop: Shop, name: string, afterSeconds = 0): Promise<() => Promise<void>> {
   const types = [{ eventType: 'OrderPlaced', sinceMs: Date.parse(await shop.now()) }]
-  const declaration = { installation: 'shop', afterSeconds: 0, consumers: [{ name, types }], removed: [] }
+  const declaration = { installation: 'shop', afterSeconds, consumers: [{ name, types }], removed: [] }
   const declare = () =>
     shop.database.query('UPDATE outbox.meta SET expected_consumers = $1', [JSON.stringify(declaration)])
   await declare()
@@ -94,6 +96,67 @@ export const missedEventsRows: readonly Row[] = [
           [/outbox replay/, replay],
           [/Wait for the consumer/, expectCleared(shop)],
         ],
+      }
+    },
+  },
+  {
+    title: 'a new, miswired consumer missed events before and after its check started',
+    section: `${runbook}#Early events`,
+    async cause(shop) {
+      const search = await addSubscriber(shop, 'search', 'bus', { OrderPlaced: 'apply' })
+      await shop.targets.disableRule('search', 'bus')
+      // Move the earlier deliveries out of the one-hour grace period.
+      await shop.database.query(`UPDATE outbox.receipts SET at = at - ${shop.database.dialect.ms(2 * 3_600_000)}`)
+      await shop.work()
+      const addDestination = await declareConsumer(shop, 'search', 3600)
+      await shop.work()
+
+      // Follow "Missed events" up to the dry run. The paused archive has a backlog, so "Skipped events" also applies.
+      await shop.targets.addRule('search', 'bus')
+      await addDestination()
+      await shop.work()
+      const commands = parseSectionCommands(readSections().get(`${runbook}#Missed events`)!)
+      const { code } = commands.find((command) => command.code.startsWith('outbox replay'))!
+      const repair = code.replace('--from "<from>"', '--destination bus').replaceAll(/<consumer>|<target>/g, 'search')
+      const preview = await shop.run(`${repair} --dry-run`)
+      const [, from = '', until = '', example] = /warning: .* between (\S+) and (\S+),.* such as ([\w-]+)/.exec(
+        preview,
+      )!
+
+      return {
+        values: { '<source>': 'bus', '<target>': 'search', '<from>': from, '<until>': until },
+        prose: [
+          [/the warning's example/, () => expect(search.effects.map(({ id }) => id)).not.toContain(example)],
+          [/Run the `--missed-by` replay/, () => shop.run(repair)],
+        ],
+        intended: limitToTypes('search', 'OrderPlaced'),
+      }
+    },
+  },
+  {
+    title: 'events look missed because a release renamed an inbox',
+    section: 'guide/repair-a-consumer.md#Rename a consumer',
+    async cause(shop) {
+      await declareConsumer(shop, 'stock')
+      const stock = shop.consumer('stock')
+      stock.inboxName = 'inventory'
+      await shop.write({ type: 'OrderPlaced', destination: 'bus' })
+      await shop.deliver()
+      await shop.now()
+      expect(await readMissedCheck(shop)).toMatchObject({ ok: false })
+
+      // The reader keeps the declared name.
+      return {
+        values: { '<old name>': 'inventory', '<new name>': 'stock' },
+        prose: [
+          DECLARATION_STEP,
+          [/Stop the consumer/, () => (stock.isRunning = false)],
+          [/Deploy the consumer/, () => Object.assign(stock, { inboxName: 'stock', isRunning: true })],
+        ],
+        async afterwards() {
+          await expectCleared(shop)()
+          await shop.run('outbox replay --destination bus --reason "another subscriber has lost its data"')
+        },
       }
     },
   },
