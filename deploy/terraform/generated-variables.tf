@@ -1,7 +1,7 @@
 # Generated from src/config by `npm run generate`. Do not edit.
 
 variable "installation" {
-  description = "The name of the installation. The stack, database users, metrics and logs are named after it."
+  description = "The name of the installation. Resources, database users, metrics and logs are named after it."
   type        = string
   nullable    = false
 
@@ -116,7 +116,7 @@ variable "relay_memory_mib" {
 }
 
 variable "retention_days" {
-  description = "How long to keep events after delivery to all destinations. You can replay events during this period."
+  description = "How long to keep events after delivery to all destinations. You can replay events during this period. Before you increase it, increase each inbox's `retentionDays`. Otherwise, a replay can repeat events whose inbox records were pruned."
   type        = number
   default     = 7
   nullable    = false
