@@ -57,7 +57,7 @@ export const actionCommands: readonly ActionCommand[] = [
         'outbox discard --type OrderPaid --written-from 3h --written-until 2h --dry-run',
         'count events in a time range',
       ],
-      [`outbox discard --id ${EXAMPLE_ID} --status failed --reason invalid`, 'discard only its failed deliveries'],
+      [`outbox discard --id ${EXAMPLE_ID} --destination bus --reason invalid`, 'discard it at one destination'],
     ],
   },
   {

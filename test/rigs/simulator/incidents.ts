@@ -325,7 +325,7 @@ const operations: readonly Incident[] = [
     lookAfter: 1,
     cause: 'no-route',
     evidence: /no route for event type Usual/,
-    advice: /add a route and deploy it.*$/,
+    advice: /deploy the consumers first.*add a route and deploy it.*$/,
     follow: (world) => deploy(world, [DESTINATION], DESTINATION),
   },
   {
