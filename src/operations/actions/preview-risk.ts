@@ -31,6 +31,7 @@ export async function findPreviewRisk(
     events,
     hasOrderingKeys: keys > 0,
     hasPending: queued.some(({ pending }) => pending > 0),
+    hasMultipleQueues: queued.length > 1,
     hasSkipped: traits.some(({ isSkipped }) => isSkipped),
     hasScheduled: traits.some(({ isScheduled }) => isScheduled),
     hasThrottled: traits.some(({ retryErrorCode }) => isThrottlingError(retryErrorCode)),

@@ -8,6 +8,8 @@ export interface Selection {
   readonly hasOrderingKeys: boolean
   /** Whether the filter matches any queued events that haven't failed. */
   readonly hasPending: boolean
+  /** Whether the filter matches queued events at more than one destination. */
+  readonly hasMultipleQueues: boolean
   /** Whether any failed events have stopped blocking their ordering keys because they were skipped or released. */
   readonly hasSkipped: boolean
   readonly hasScheduled: boolean
@@ -80,17 +82,23 @@ export function findRerouteRisk({
   )
 }
 
-export function findDiscardRisk({ filter: { errorCode, status, ids }, hasPending }: Selection): string | null {
-  if (!hasPending || ids !== undefined) {
+export function findDiscardRisk({ filter, hasPending, hasMultipleQueues }: Selection): string | null {
+  const { errorCode, status, ids } = filter
+  if (!hasPending) {
     return null
   }
+  if (ids !== undefined) {
+    return hasMultipleQueues
+      ? 'an ID selects the event at every destination, including those where it has not failed. To keep the healthy copies, also filter by destination'
+      : null
+  }
   if (errorCode !== undefined) {
-    return 'this filter also matches healthy events that hit the error once. List the events and discard the bad ones by ID'
+    return 'this filter also matches healthy events that hit the error once. List the events and discard the bad ones by ID and destination'
   }
 
   // An operator who selects pending or scheduled events knows that they haven't failed.
   return status === undefined
-    ? 'this includes events that have not failed and may be healthy. To keep them, filter by the failed status or by ID'
+    ? 'this includes events that have not failed and may be healthy. To keep them, filter by the failed status'
     : null
 }
 
@@ -99,6 +107,7 @@ export function findReplayRisk({ filter, events, hasOrderingKeys }: Selection): 
   return joinRisks(
     hasOrderingKeys && 'replayed events arrive after any newer events with the same key',
     filter.status !== 'discarded' && `${consumers} process an event twice if they already received it`,
+    filter.again === true && 'any events that their handlers write without an idempotency key are duplicated',
     events > LARGE_REPLAY_EVENTS &&
       'a large replay can overload consumers, so set a rate in the console or use maxPerSecond',
   )

@@ -98,16 +98,16 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['reroute', 'a failure while destination b is paused', { to: 'b' }, /that the target has received$/],
   ['reroute', 'a failure while destination b is paused', { to: 'c' }, /pause the target/],
   ['release', 'a blocking failure', {}, /out of order/],
-  ['discard', 'a rejected event', { errorCode: 'InternalError' }, /healthy events/],
-  ['discard', 'a healthy event behind a failure', {}, /have not failed/],
+  ['discard', 'a rejected event', { errorCode: 'InternalError' }, /healthy events.*by ID and destination$/],
+  ['discard', 'a healthy event behind a failure', {}, /have not failed.*by the failed status$/],
   ['discard', 'a healthy event behind a failure', { orderingKey: 'k' }, /have not failed/],
   ['discard', 'a scheduled event', { eventType: 'E' }, /have not failed/],
   ['replay', 'a delivered event if destination b is Debezium', { again: true, to: 'b' }, /Debezium.*fail/],
-  ['replay', 'a delivered event if destination b is Debezium', { again: true }, /already received it$/],
+  ['replay', 'a delivered event if destination b is Debezium', { again: true }, /are duplicated$/],
   ['replay', 'an event that 0.8.0 delivered', { again: true }, /relay is older than 0\.9\.0/],
-  ['replay', 'an event that 0.10.0 delivered', { again: true }, /already received it$/],
+  ['replay', 'an event that 0.10.0 delivered', { again: true }, /are duplicated$/],
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
-  ['replay', 'a delivered event without a key', { again: true }, /^all consumers.*twice/],
+  ['replay', 'a delivered event without a key', { again: true }, /^all consumers.*twice.*handlers write/],
   ['replay', 'a discarded event', { status: 'discarded' }, /after any newer events with the same key$/],
 ])('a dry run of outbox %s warns of a risk for %s with the filter %j', async (action, setup, filter, risk) => {
   expect(await previewRisk(action, setup, filter)).toMatch(risk)
@@ -128,6 +128,23 @@ test.each<[ActionName | 'retry', Setup, ActionFilter]>([
 ])('a dry run of outbox %s shows no risk warning for %s with the filter %j', async (action, setup, filter) => {
   expect(await previewRisk(action, setup, filter)).toBeNull()
 })
+
+test.each<[string, ActionFilter, boolean, Parameters<typeof settle>[2]]>([
+  ['failed', {}, true, failed],
+  ['rejected', {}, true, retryAfter(60_000)],
+  ['failed', { status: 'failed' }, false, failed],
+  ['rejected', { destination: 'a' }, false, retryAfter(60_000)],
+])(
+  'a discard by ID warns only if it includes a healthy copy of a %s event (%j, warns: %s)',
+  async (_, filter, shouldWarn, outcome) => {
+    const ids = await write('Both')
+    await settle('a', await claim('a'), outcome)
+
+    const { risk } = await executeOrPreview(executor, 'outbox', { action: 'discard', filter: { ...filter, ids } }, null)
+
+    expect(risk).toEqual(shouldWarn ? expect.stringContaining('also filter by destination') : null)
+  },
+)
 
 test.each<[Setup, boolean]>([
   ['a skipped event', true],
