@@ -11,6 +11,7 @@ import { pluralize } from '../../cli/output/text.js'
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { MAX_BATCH_EVENTS } from '../../operations/actions/batches.js'
 import { printable } from '../../operations/format/escape.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import { readDatabaseNowMs } from '../../store/monitor/doctor.js'
@@ -33,6 +34,7 @@ const MAX_LIMIT = 10_000_000
 
 interface ActionOptions extends ConnectionOptions, FilterOptions, Pick<ActionFilter, 'to' | 'again' | 'replayId'> {
   readonly all?: true
+  readonly missedBy?: string
   readonly dryRun?: true
   readonly limit: number | undefined
   readonly rate?: number
@@ -86,6 +88,10 @@ async function runAction(action: LegacyAction, options: ActionOptions, context: 
   const { terminal, finish, willChange } = context
   const connection = readConnection(options, terminal)
 
+  if (options.missedBy !== undefined) {
+    const problem = `--missed-by cannot be used with --yes, --rate, --event-type or a --limit above ${MAX_BATCH_EVENTS}`
+    throw new ConfigurationError('--missed-by', `${problem}, which are deprecated. Omit them, and use --limit all`)
+  }
   if (options.all === undefined && filterFlags.every((flag) => options[flag] === undefined)) {
     throw new ConfigurationError(
       '--all',

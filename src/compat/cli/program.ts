@@ -3,6 +3,7 @@ import type { CommandContext } from '../../cli/commands/command.js'
 import { describeFailure } from '../../cli/output/failure.js'
 import { writeJson, type Terminal } from '../../cli/output/terminal.js'
 import { addActionFlags, LEGACY_ACTIONS } from './actions.js'
+import { addAnyDestination, printsChecks, removeAnyDestination } from './any-destination.js'
 import { addDemoFlags } from './flags.js'
 import { LEGACY_FIELDS } from './json-fields.js'
 import { addListFlags } from './list.js'
@@ -17,6 +18,9 @@ export function addDeprecatedFlags(program: Command, context: CommandContext): v
     }
     if (command.name() === 'list') {
       addListFlags(command, context.terminal)
+    }
+    if (command.name() === 'replay') {
+      command.hook('preAction', removeAnyDestination)
     }
     if (command.name() in LEGACY_ACTIONS) {
       addActionFlags(command, context)
@@ -45,7 +49,7 @@ export async function runWithDeprecatedFields(
     if (command.getOptionValue('limit') === Infinity) {
       return
     }
-    if (command.getOptionValue('json') === true && command.name() in LEGACY_FIELDS) {
+    if (command.getOptionValue('json') === true && (command.name() in LEGACY_FIELDS || printsChecks(command))) {
       capturedOutput.command = command
     }
   })
@@ -53,8 +57,9 @@ export async function runWithDeprecatedFields(
   try {
     await program.parseAsync(args, { from: 'user' })
   } finally {
-    if (capturedOutput.command !== undefined && capturedOutput.json !== '') {
-      await printWithFields(capturedOutput.json, capturedOutput.command, terminal)
+    const { command, json } = capturedOutput
+    if (command !== undefined && json !== '') {
+      await printWithFields(printsChecks(command) ? addAnyDestination(json) : json, command, terminal)
     }
   }
 }
