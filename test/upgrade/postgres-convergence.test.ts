@@ -134,10 +134,13 @@ test('doctor and the migrator accept an installed function whose comments differ
   expect((await converge(schema)).applied).toEqual([])
 })
 
-test('doctor reports a commented-out statement, and the migrator restores it', async () => {
+test.each([
+  ['a commented-out statement', '-- '],
+  ['code that follows a carriage return in a comment', '-- A comment.\rRETURN NULL;\n  '],
+])('doctor reports %s, and the migrator restores the function', async (_, prefix) => {
   const schema = await install()
 
-  await editEnqueueFunction(schema, 'PERFORM lock_ordering_keys', '-- PERFORM lock_ordering_keys')
+  await editEnqueueFunction(schema, 'PERFORM lock_ordering_keys', `${prefix}PERFORM lock_ordering_keys`)
 
   expect(await doctor(schema)).toMatchObject({ ok: false, text: 'routine enqueue differs from this release' })
   expect((await converge(schema)).applied).toEqual(['functions/enqueue.sql'])
