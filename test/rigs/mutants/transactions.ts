@@ -12,6 +12,30 @@ const example = (test: string): readonly Killer[] => [
 /** Mutants for how library transactions handle savepoints, deadlocks and second clients. */
 export const mutantsOfTransactions: readonly Mutant[] = [
   {
+    name: 'stop-a-rerun-with-other-results',
+    breaks: 'a correct rerun fails after another transaction did its work',
+    file: 'src/db/data-api/callback-run.ts',
+    find: 'startsWith(this.#results, run.#results)',
+    replace: 'true',
+    killers: [{ file: 'test/db/reruns.test.ts', test: 'a rerun commits if it' }],
+  },
+  {
+    name: 'stop-a-rerun-that-finds-a-duplicate',
+    breaks: 'a rerun fails because its inbox skipped a duplicate',
+    file: 'src/client/inbox/inbox.ts',
+    find: 'stopRunLog(tx)',
+    replace: '',
+    killers: [{ file: 'test/db/reruns.test.ts', test: 'if inbox.once finds a duplicate' }],
+  },
+  {
+    name: 'record-a-changed-event-id',
+    breaks: 'a rerun records the ID that its handler assigned, so a duplicate is processed again',
+    file: 'src/client/inbox/inbox.ts',
+    find: 'copyEventKey(event)',
+    replace: 'event',
+    killers: [{ file: 'test/db/handler-reruns.test.ts', test: 'every run gets the event as it arrived' }],
+  },
+  {
     name: 'repeat-a-commit-whose-event-was-undone',
     breaks: 'a transaction commits twice if a savepoint undid its event and the commit response is lost',
     file: PROOFS,

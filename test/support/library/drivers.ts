@@ -147,7 +147,7 @@ function createDataApiDrivers(database: PlanDatabase, network: Network): Driver<
  * Creates a clock that shortens the delays between attempts. Sleeps with a signal are call timeouts, so they keep their
  * duration.
  */
-function createFastClock(): Clock {
+export function createFastClock(): Clock {
   let skippedMs = 0
   return {
     ...systemClock,

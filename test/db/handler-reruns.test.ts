@@ -1,0 +1,167 @@
+// A rollback doesn't undo a handler's changes to its event, so each rerun must get the original or not happen.
+import { type } from 'arktype'
+import * as v from 'valibot'
+import { beforeEach, expect, it } from 'vitest'
+import * as z from 'zod'
+import {
+  createDataApiDatabase,
+  createInbox,
+  defineEvent,
+  eventHandler,
+  sqsHandler,
+  sqsRecordHandler,
+  type DataApiTransaction,
+  type ReceivedEvent,
+} from '../../src/client/drivers/data-api.js'
+import type { StandardSchema } from '../../src/client/writer/define-event.js'
+import { CONSUMER, PlanDatabase } from '../support/library/database.js'
+import { createFastClock } from '../support/library/drivers.js'
+
+const server = await PlanDatabase.start()
+const database = createDataApiDatabase({ ...server.target, client: server.sdk, clock: createFastClock() })
+const inbox = createInbox({ consumer: CONSUMER, database })
+
+let id = 0
+let received: ReceivedEvent[] = []
+const createEvent = () => ({ specversion: '1.0', id: `message/${id}`, type: 'Paid', data: { items: [{ amount: 20 }] } })
+const store = (tx: DataApiTransaction, value: unknown) =>
+  tx.execute(`INSERT INTO marks VALUES (${id}, '${String(value)}')`)
+const STORED_ONCE = ['2000', 'record of message']
+
+async function storeCents(event: ReceivedEvent, tx: DataApiTransaction): Promise<void> {
+  received.push(event)
+  const [item] = (event as ReturnType<typeof createEvent>).data.items.splice(0)
+  item!.amount *= 100
+  Object.assign(event, { id: 'changed', replayid: 'changed' })
+  await store(tx, item!.amount)
+}
+
+const handlers = { Paid: storeCents }
+const withSchema = (schema: StandardSchema<unknown, unknown>) =>
+  eventHandler(inbox, [defineEvent('Paid', { schema }).handler(storeCents)])
+
+const retryManually: typeof database.transaction = (work) => {
+  const runOnce = () => database.transaction(work, { maxAttempts: 1 })
+  return runOnce().catch(runOnce).catch(runOnce)
+}
+
+beforeEach(() => {
+  id++
+  received = []
+  server.api.clearFaults()
+  server.api.inject({ match: 'INTO marks', times: 2, fault: { kind: 'drop-reply' } })
+})
+
+it.for<[string, (event: ReceivedEvent) => Promise<unknown>]>([
+  ['sqsHandler', (event) => sqsHandler(inbox, handlers)([{ messageId: 'm', body: JSON.stringify(event) }])],
+  ['a parsed body', (body) => sqsHandler(inbox, handlers)([{ messageId: 'm', body }])],
+  ['sqsRecordHandler', (body) => sqsRecordHandler(inbox, handlers)({ messageId: 'm', body })],
+  ['eventHandler', eventHandler(inbox, handlers)],
+  ['Zod', withSchema(z.looseObject({}))],
+  ['Valibot', withSchema(v.object({ items: v.any() }))],
+  ['ArkType', withSchema(type({ items: 'object[]' }))],
+  [
+    "a caller's retrying transaction",
+    eventHandler(createInbox({ consumer: CONSUMER, database: { ...database, transaction: retryManually } }), handlers),
+  ],
+  [
+    'a wrapped inbox',
+    eventHandler(
+      {
+        ...inbox,
+        handle: (event, effect) => Promise.resolve().then(() => inbox.handle(event, (tx) => effect(tx))),
+      } as typeof inbox,
+      handlers,
+    ),
+  ],
+])('every run gets the event as it arrived, with %s', async ([, deliver]) => {
+  await deliver(createEvent())
+
+  expect(received).toHaveLength(3)
+  expect(await server.storedBy(id)).toEqual(STORED_ONCE)
+})
+
+it("every run gets the caller's object if the handler doesn't change it", async () => {
+  const data = {
+    missing: NaN,
+    lazy: {
+      get value(): never {
+        throw new Error('unread')
+      },
+    },
+  }
+  const event = { ...createEvent(), data, metrics: { runs: 0 } }
+
+  await eventHandler(inbox, {
+    Paid: (current, tx) => {
+      received.push(current)
+      return store(tx, ++event.metrics.runs)
+    },
+  })(event)
+
+  expect(received.map((current) => current === event)).toEqual([true, true, true])
+})
+
+class Money {
+  amount = 20
+  readonly tags = ['net']
+}
+
+it('a copy keeps instances, cycles and unusual properties, and the original stays as the handler left it', async () => {
+  const event = Object.defineProperty(createEvent(), 'context', { value: 'hidden' })
+  const price = new Money()
+  Object.assign(event.data, { price, self: event.data, text: JSON.parse('{"__proto__":{"a":1}}') as unknown })
+
+  await eventHandler(inbox, handlers)(event)
+
+  const copy = received[2] as ReceivedEvent<Record<string, unknown>>
+  expect(received[0]).toBe(event)
+  expect(event.data.items).toEqual([])
+  expect(copy['context']).toBe('hidden')
+  expect(copy.data['price']).toBe(price)
+  expect(copy.data['self']).toBe(copy.data)
+  expect(JSON.stringify(copy.data['text'])).toBe('{"__proto__":{"a":1}}')
+})
+
+it.for<[string, unknown, (data: never) => unknown]>([
+  ['an instance', new Money(), (money: Money) => (money.amount *= 100)],
+  ["an instance's list", new Money(), (money: Money) => money.tags.pop()],
+  ['a date', new Date(0), (date: Date) => date.setTime(1)],
+  ['bytes', Buffer.from('ab'), (bytes: Buffer) => bytes.fill(0)],
+  ['a map', new Map([['a', 1]]), (map: Map<string, number>) => map.set('a', 2)],
+  ['a set', new Set([1]), (set: Set<number>) => set.clear()],
+])('the message is redelivered if the handler changed %s', async ([, data, change]) => {
+  const handle = eventHandler(inbox, {
+    Paid: (event, tx) => {
+      change(event.data as never)
+      return store(tx, 'row')
+    },
+  })
+
+  await expect(handle({ ...createEvent(), data })).rejects.toMatchObject({ code: 'TransactionOver' })
+  expect(await server.storedBy(id)).toEqual([])
+})
+
+it('the message is redelivered if the handler changed data behind an inherited getter', async () => {
+  const { data, ...fields } = createEvent()
+  const event = Object.setPrototypeOf(fields, {
+    get data() {
+      return data
+    },
+  }) as ReceivedEvent
+  const handle = eventHandler(inbox, { Paid: (_, tx) => store(tx, data.items.pop()?.amount) })
+
+  await expect(handle(event)).rejects.toMatchObject({ code: 'TransactionOver' })
+})
+
+it("the message is redelivered if a closure changed its event, even after another consumer's eventHandler", async () => {
+  const deliver = (event: ReceivedEvent) => inbox.handle(event, (tx) => storeCents(event, tx))
+  const event = createEvent()
+  await eventHandler(createInbox({ consumer: 'other', database }), { Paid: () => Promise.resolve() })(event)
+
+  await expect(deliver(event)).rejects.toMatchObject({ code: 'TransactionOver' })
+  server.api.clearFaults()
+  await deliver(createEvent())
+
+  expect(await server.storedBy(id)).toEqual(STORED_ONCE)
+})
