@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { SQS } from '@aws-sdk/client-sqs'
-import { Duration, Stack } from 'aws-cdk-lib'
+import { CfnOutput, Duration, Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
 import { Vpc } from 'aws-cdk-lib/aws-ec2'
 import { EventBus } from 'aws-cdk-lib/aws-events'
@@ -34,7 +34,7 @@ class InlineFunction extends LambdaFunction {
   }
 }
 
-// Build one stack from the three guides, and record the props that the local stack has to repeat.
+// Build one stack from the guides, and record the props that the local stack has to repeat.
 const assembly = mkdtempSync(path.join(tmpdir(), 'outbox-first-pages-'))
 afterAll(() => rmSync(assembly, { recursive: true, force: true }))
 const shop = new Stack(createApp(assembly), 'Shop')
@@ -48,11 +48,13 @@ const stackCode = [
   getCode(DEPLOY, '## Add the construct to your CDK app'),
   getCode(WRITE, USER_HEADING),
   getCode(CONSUME, '## Connect the queue'),
+  getCode('docs/guide/go-to-production.md', '## Set up on-call access'),
 ]
 await runExample(stackCode.join('\n').replaceAll('(this,', '(shop,'), {
   ...constructs,
   OutboxRelay,
   DataApiUser,
+  CfnOutput,
   Duration,
   EventBus,
   Runtime,

@@ -43,7 +43,7 @@ test.each([
   ['standard', 'acme'],
   ['raw', undefined],
 ])("in the defaultHeaders example, a %s destination's handler sees the tenant as %s", async (destination, tenant) => {
-  const [example] = blocksBelow('docs/guide/write-events.md', '### Add headers to every event', 'ts')
+  const [example] = blocksBelow('docs/reference/writing.md', '### Add headers to every event', 'ts')
   const inbox = createInbox({ consumer: destination, database })
   const log = vi.fn()
   const order = { orderId: crypto.randomUUID(), sku: 'book', quantity: 2 }
