@@ -1,11 +1,10 @@
-import { expect, inject, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { getReplayableFacts } from '../rigs/data-api/facts.js'
 import { replay } from '../rigs/data-api/replay.js'
-import { startTestDataApi } from '../support/database/data-api.js'
-import { startMysqlDataApi } from '../support/database/mysql.js'
+import { startEngineDataApi } from '../support/database/engine-data-api.js'
+import { engine } from '../support/database/engine.js'
 
-const engine = (inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql'
-const api = await (engine === 'mysql' ? startMysqlDataApi() : startTestDataApi())
+const api = await startEngineDataApi()
 const secrets = { secretWithoutJson: api.secretFor('plain', 'plain'), secretWithWrongLogin: api.secretFor('nobody') }
 const target = { ...api, secrets, schema: engine === 'mysql' ? api.database : 'public' }
 const facts = getReplayableFacts(engine)

@@ -6,7 +6,7 @@ import { Kysely, MysqlDialect, PostgresDialect } from 'kysely'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import postgres from 'postgres'
-import { afterAll, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as dataApi from '../../src/client/drivers/data-api.js'
 import * as onDrizzle from '../../src/client/drivers/drizzle.js'
 import type { Inbox } from '../../src/client/drivers/exports.js'
@@ -14,11 +14,11 @@ import * as onKysely from '../../src/client/drivers/kysely.js'
 import * as onMysql2 from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import * as onSql from '../../src/client/drivers/sql.js'
+import { engine } from '../support/database/engine.js'
 import { startConsumerDatabase } from '../support/database/consumer-database.js'
 import { startTcpProxy } from '../support/network/tcp-proxy.js'
 import { gate, invocation } from './contracts/timeout-contract.js'
 
-const engine = (inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql'
 const { api, login, schema } = await startConsumerDatabase(engine)
 const options = { consumer: 'stock', schema }
 const proxy = await startTcpProxy(login.port)

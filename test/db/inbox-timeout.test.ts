@@ -8,7 +8,7 @@ import { Kysely, MysqlDialect, PostgresDialect, sql as kyselySql, type Dialect }
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import postgres from 'postgres'
-import { afterAll, afterEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as dataApi from '../../src/client/drivers/data-api.js'
 import * as onDrizzle from '../../src/client/drivers/drizzle.js'
 import * as onKysely from '../../src/client/drivers/kysely.js'
@@ -17,13 +17,12 @@ import * as onPg from '../../src/client/drivers/pg.js'
 import * as onSql from '../../src/client/drivers/sql.js'
 import { inboxStores } from '../../src/store/inbox-stores.js'
 import type { ExecuteStatement } from '../../src/store/shared/writing-port.js'
+import { engine } from '../support/database/engine.js'
 import { startConsumerDatabase } from '../support/database/consumer-database.js'
 import { describeTimeout, gate, invocation, buildSqsMessage, sessionRunning } from './contracts/timeout-contract.js'
 
-const database = await startConsumerDatabase(
-  (inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql',
-)
-const { api, login, engine } = database
+const database = await startConsumerDatabase(engine)
+const { api, login } = database
 const options = { consumer: 'stock', schema: database.schema }
 
 function closeAfterAll<Pool extends { end(): Promise<void> }>(pool: Pool): Pool {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { afterAll, expect, inject, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { type ActionIntent, isPauseIntent } from '../../src/operations/actions/catalog.js'
 import type { Check } from '../../src/operations/format/checks.js'
 import { commandLine } from '../../src/operations/format/command-line.js'
@@ -10,12 +10,9 @@ import { openLab } from '../rigs/simulator/lab.js'
 import { lookAtIncident, passMs, readStatusProblems } from '../rigs/simulator/look-at-incident.js'
 import { ONSET_MS, parseScenario } from '../rigs/simulator/scenario.js'
 import { simulate, type World } from '../rigs/simulator/simulate.js'
-import { freshDatabase } from '../support/database/postgres.js'
+import { engine, prepareDatabaseUrl } from '../support/database/engine.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const lab = await (mysqlUrl === undefined
-  ? openLab('postgres', (await freshDatabase('incidents')).url())
-  : openLab('mysql', mysqlUrl))
+const lab = await openLab(engine, await prepareDatabaseUrl('incidents'))
 afterAll(() => lab.database.close())
 
 const RATE_WINDOW_MS = 10_000

@@ -1,21 +1,16 @@
 // Tests advice in the manual where skipping a step would lose an event or an effect.
 import { readFileSync } from 'node:fs'
 import { RDSData } from '@aws-sdk/client-rds-data'
-import { afterAll, expect, inject, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { createOutbox } from '../../src/client/drivers/data-api.js'
-import { inboxSql } from '../../src/store/migrate/schema-sql.js'
 import { blocksBelow, fillInPlaceholders } from '../support/commands/manual-steps.js'
-import { startTestDataApi } from '../support/database/data-api.js'
-import { mysqlConnection } from '../support/database/mysql-connection.js'
-import { startMysqlDataApi } from '../support/database/mysql.js'
-import { failed, ids, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { installEmptyInbox } from '../support/database/pruning.js'
+import { startQueueRigWithDataApi } from '../support/database/engine-data-api.js'
+import { failed, ids } from '../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const api = await (mysqlUrl === undefined ? startTestDataApi() : startMysqlDataApi())
-const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const { api, rig } = await startQueueRigWithDataApi()
 await rig.reset(['topic', 'bus'], [{ eventType: '*', to: ['topic', 'bus'] }])
-const inbox = inboxSql({ schema: 'outbox', engine: rig.engine })
-await ('db' in api ? api.db.query(inbox) : mysqlConnection(mysqlUrl!).run(inbox))
+await installEmptyInbox(rig.engine, rig)
 
 const readSection = (document: string, heading: string) =>
   readFileSync(document, 'utf8').split(`\n${heading}\n`)[1]!.split('\n## ')[0]!

@@ -1,22 +1,19 @@
 import fc from 'fast-check'
-import { afterAll, inject, test } from 'vitest'
+import { afterAll, test } from 'vitest'
 import { examples } from '../rigs/model/examples.js'
 import { plans, type Plan } from '../rigs/model/plans.js'
 import { Player } from '../rigs/model/player.js'
 import { rules, type Rule } from '../rigs/model/rules.js'
 import { BrokenRules } from '../rigs/model/world.js'
-import { freshDatabase } from '../support/database/postgres.js'
+import { engine, isMysql, prepareDatabaseUrl } from '../support/database/engine.js'
 
 // Generated plans run against the outbox and a model of it. docs/contributing/testing.md explains how to extend them.
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const player = await (mysqlUrl === undefined
-  ? Player.open('postgres', (await freshDatabase('model')).url())
-  : Player.open('mysql', mysqlUrl))
+const player = await Player.open(engine, await prepareDatabaseUrl('model'))
 afterAll(() => player.close())
 
 const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
-const planCount = Number(process.env['OUTBOX_MODEL_PLANS'] ?? (mysqlUrl === undefined ? 8 : 2))
+const planCount = Number(process.env['OUTBOX_MODEL_PLANS'] ?? (isMysql ? 2 : 8))
 const shrinkMs = Number(process.env['OUTBOX_MODEL_SHRINK_SECONDS'] ?? 120) * 1000
 const timeout = shrinkMs + (examples.length + planCount) * 10_000
 

@@ -1,15 +1,14 @@
 import mysql from 'mysql2/promise'
 import pg from 'pg'
-import { afterAll, beforeAll, expect, inject, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import * as onMysql from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { executeOrPreview } from '../../src/operations/actions/execute.js'
-import { inboxSql } from '../../src/store/migrate/schema-sql.js'
 import { blocksBelow, fillInPlaceholders } from '../support/commands/manual-steps.js'
-import { mysqlConnection } from '../support/database/mysql-connection.js'
-import { freshDatabase } from '../support/database/postgres.js'
-import { delivered, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { installEmptyInbox } from '../support/database/pruning.js'
+import { isMysql } from '../support/database/engine.js'
+import { delivered, startQueueRig } from '../support/database/queue-rig.js'
 import { buildCopySql, readMoveSection } from '../support/procedures/event-types.js'
 
 const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer missed', 'sql')
@@ -19,10 +18,8 @@ const [skipSql = '', undoSkipSql = ''] = blocksBelow(
   'sql',
 )
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const url = mysqlUrl ?? (await freshDatabase('repair')).url()
-const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
-const pool = mysqlUrl === undefined ? new pg.Pool({ connectionString: url }) : mysql.createPool(url)
+const rig = await startQueueRig('repair')
+const pool = isMysql ? mysql.createPool(rig.url) : new pg.Pool({ connectionString: rig.url })
 afterAll(() => pool.end())
 
 const effect = () => Promise.resolve()
@@ -33,8 +30,7 @@ const handle = (consumer: string | undefined, id: string) =>
 
 beforeAll(async () => {
   await rig.reset(['bus'], [{ eventType: '*', to: 'bus' }])
-  const sql = inboxSql({ schema: 'outbox', engine: rig.engine })
-  await (pool instanceof pg.Pool ? pool.query(sql) : mysqlConnection(url).run(sql))
+  await installEmptyInbox(rig.engine, rig)
 })
 
 test("the manual's query lists the relevant events missing from a consumer's inbox", async () => {

@@ -1,14 +1,11 @@
 import { compileFunction } from 'node:vm'
-import { expect, inject, it, vi } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { createOutbox, DuplicateEventError } from '../../src/client/drivers/data-api.js'
 import { blocksBelow } from '../support/commands/manual-steps.js'
-import { startTestDataApi } from '../support/database/data-api.js'
-import { startMysqlDataApi } from '../support/database/mysql.js'
-import { ids, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { startQueueRigWithDataApi } from '../support/database/engine-data-api.js'
+import { ids } from '../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const api = await (mysqlUrl === undefined ? startTestDataApi() : startMysqlDataApi())
-const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const { api, rig } = await startQueueRigWithDataApi()
 const database = api.databaseAs()
 const execute = (sql: string) => database.execute({ sql, repeatable: true })
 await execute('CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)')

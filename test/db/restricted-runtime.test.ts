@@ -4,13 +4,13 @@ import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres'
 import { Kysely, MysqlDialect, PostgresDialect } from 'kysely'
 import mysql from 'mysql2'
 import pg from 'pg'
-import { afterAll, afterEach, beforeEach, describe, expect, inject, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import * as onDataApi from '../../src/client/drivers/data-api.js'
 import * as onDrizzle from '../../src/client/drivers/drizzle.js'
 import * as onKysely from '../../src/client/drivers/kysely.js'
+import { engine } from '../support/database/engine.js'
 import { startConsumerDatabase } from '../support/database/consumer-database.js'
 
-const engine = (inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql'
 const { api, login, schema } = await startConsumerDatabase(engine)
 const mysqlLogin = { ...login, allowPublicKeyRetrieval: true }
 const pool = engine === 'postgres' ? new pg.Pool(login) : mysql.createPool(mysqlLogin)

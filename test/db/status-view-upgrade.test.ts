@@ -1,26 +1,23 @@
 // On PostgreSQL, the upgrade from 0.13.0 replaces the status view, which requires an exclusive lock on the view.
 import { createRequire } from 'node:module'
 import path from 'node:path'
-import { describe, expect, inject, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { splitScript } from '../../src/local/mysql/client.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { splitStatements } from '../../src/store/postgres/split-statements.js'
 import { buildRelease } from '../rigs/releases/build-release.js'
+import { isMysql } from '../support/database/engine.js'
 import { migrationContext } from '../support/database/migrator-rig.js'
-import { freshDatabase } from '../support/database/postgres.js'
-import { delivered, failed, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { delivered, failed, startQueueRig } from '../support/database/queue-rig.js'
 import { schemaVersions } from '../upgrade/support/releases.js'
 
 const RELEASE = '5e1c8b3f'
 const requireReleased = createRequire(path.join(await buildRelease(RELEASE), 'dist/esm/src/'))
 const released = requireReleased('./store/migrate/migrator.js') as { migrate: typeof migrate }
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const isMysql = mysqlUrl !== undefined
-const url = mysqlUrl ?? (await freshDatabase('status_view_upgrade')).url()
-const rig = isMysql ? mysqlQueueRig(url) : queueRig(url)
-const { engine, query } = rig
+const rig = await startQueueRig('status_view_upgrade')
+const { url, engine, query } = rig
 
 const administrator = await rig.openSession()
 const reader = await rig.openSession()

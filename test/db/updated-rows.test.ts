@@ -1,13 +1,12 @@
 import fc from 'fast-check'
-import { expect, inject, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { KEYWORDS, statements } from '../rigs/statements.js'
-import { startTestDataApi } from '../support/database/data-api.js'
-import { startMysqlDataApi } from '../support/database/mysql.js'
+import { startEngineDataApi } from '../support/database/engine-data-api.js'
+import { isMysql } from '../support/database/engine.js'
 
 // A service may write its event only if `updatedRows` is positive, so an incorrect count loses events.
 
-const isMysql = (inject('mysqlUrl') as string | undefined) !== undefined
-const api = await (isMysql ? startMysqlDataApi() : startTestDataApi())
+const api = await startEngineDataApi()
 const query = (sql: string) => ('db' in api ? api.db.query(sql) : api.query(sql))
 const items = isMysql ? `${api.database}.items` : 'items'
 const database = api.databaseAs()

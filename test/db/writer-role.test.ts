@@ -1,9 +1,9 @@
 // This test needs a separate server because it removes outbox_writer, which all outboxes on a server share.
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { createOutbox } from '../../src/client/drivers/data-api.js'
 import { newServiceTeam } from '../support/deployment/service-team.js'
 import { startShopAccount } from '../support/deployment/shop-account.js'
+import { blocksBelow } from '../support/commands/manual-steps.js'
 
 const account = await startShopAccount()
 const isPostgres = account.engine === 'postgres'
@@ -13,10 +13,8 @@ test('a service can write events if the documented SQL granted it outbox_writer 
   const { role, database } = team.app
   await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')
 
-  const section = readFileSync('docs/reference/construct.md', 'utf8').split(
-    '### Migrations that run before the outbox',
-  )[1]!
-  const [postgres, mysql] = [...section.matchAll(/```sql\n([^]*?);\n```/g)].map(([, sql]) => sql!.split(';\n'))
+  const blocks = blocksBelow('docs/reference/construct.md', '### Migrations that run before the outbox', 'sql')
+  const [postgres, mysql] = blocks.map((sql) => sql.split(';\n').slice(0, -1))
 
   await team.asMaster(`CREATE ROLE ${role}`)
   // A second stage of the cluster finds the role.

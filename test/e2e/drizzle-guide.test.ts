@@ -6,9 +6,10 @@ import { build } from 'esbuild'
 import { expect, onTestFinished, test } from 'vitest'
 import { runUntilExit } from '../support/commands/packed-package.js'
 import { readSections } from '../support/procedures/manual.js'
+import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const section = readSections().get('guide/other-libraries.md#Drizzle on the Data API')!
-const statements = /```sql\n([^`]*)/.exec(section)![1]!.split(';').slice(0, -1)
+const statements = findCodeBlocks(section, 'sql')[0]!.split(';').slice(0, -1)
 
 const program = `
   import assert from 'node:assert/strict'
@@ -51,7 +52,8 @@ test(
 
     writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }')
     writeFileSync(path.join(folder, 'main.js'), program)
-    for (const [, name = '', code = ''] of section.matchAll(/```ts\n\/\/ (\S+)\n([^]*?)```/g)) {
+    for (const code of findCodeBlocks(section, 'ts').filter((block) => block.startsWith('// '))) {
+      const name = code.slice('// '.length, code.indexOf('\n'))
       writeFileSync(path.join(folder, name), code)
     }
 

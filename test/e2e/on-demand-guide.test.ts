@@ -12,6 +12,7 @@ import { createOutbox, type NewEvent } from '../../src/client/drivers/drizzle.js
 import { startLocalConsumer, startLocalStack } from '../../src/local/index.js'
 import { createTmpdir } from '../support/commands/leftovers.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
+import { readCodeBlocks } from '../support/manual/code-blocks.js'
 
 vi.mock('aurora-outbox-relay/cdk', () => import('../../lib/index.js'))
 vi.mock('aurora-outbox-relay/data-api', () => import('../../src/client/drivers/data-api.js'))
@@ -30,9 +31,8 @@ afterAll(() => tempDir.remove())
 
 /** Applies the guide's `diff` blocks to the tutorial stack and synthesizes the result. */
 async function synthesizeOnDemandShop(): Promise<Template> {
-  const guide = await readFile('docs/guide/on-demand.md', 'utf8')
   let source = await readFile(`${example}/lib/shop-stack.ts`, 'utf8')
-  for (const [, diff = ''] of guide.matchAll(/^```diff\n([^]*?)^```/gm)) {
+  for (const diff of readCodeBlocks('docs/guide/on-demand.md', 'diff')) {
     const before = diff.replaceAll(/^\+.*\n/gm, '').replaceAll(/^[ -]/gm, '')
     if (source.split(before).length !== 2) {
       throw new Error(`the tutorial's stack does not have this exactly once:\n${before}`)

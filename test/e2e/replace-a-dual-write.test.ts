@@ -20,10 +20,10 @@ import { afterAll, expect, test } from 'vitest'
 import * as constructs from '../../lib/index.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 import { readSections } from '../support/procedures/manual.js'
+import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const sections = readSections()
-const getCodeBlocks = (section: string) =>
-  [...sections.get(section)!.matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code)
+const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!)
 const [sendMessage = '', queueStack = '', queueService = '', queueTest = ''] = getCodeBlocks(
   'guide/replace-a-dual-write.md#Replace a `sendMessage` call',
 )

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
 import { type RelayLogEntry, runRelay, type RunRelayOptions } from '../../src/runtime/process/index.js'
-import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { fakeTerminal, runOnDatabase } from '../support/commands/fake-terminal.js'
 import { startOutbox } from '../support/commands/outbox-command.js'
 import { freshDatabase } from '../support/database/postgres.js'
 import { insertEvents, startProcessRig } from '../support/commands/relay-process.js'
@@ -38,10 +38,7 @@ async function startEmbeddedRelay(options: Partial<RunRelayOptions> = {}) {
 
 const runCommand = (...args: readonly string[]) => outbox(...runArgs, ...args)
 
-async function outbox(...args: readonly string[]) {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: databaseUrl } })
-  return { code: await runCli(args, terminal), out: terminal.outText(), err: terminal.errText() }
-}
+const outbox = (...args: readonly string[]) => runOnDatabase(databaseUrl, args)
 
 describe('an embedded relay', () => {
   it('runs delivery, cleanup and monitoring without leaking ports, connections or signal handlers', async () => {

@@ -13,6 +13,7 @@ import { fakeTerminal } from '../support/commands/fake-terminal.js'
 import { MYSQL_FOR_DEBEZIUM, startKafkaConnect } from '../support/destinations/kafka-connect.js'
 import { QUICK_JVM, startKafka } from '../support/destinations/kafka.js'
 import { mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const POLL_OPTIONS = { timeout: 120_000, interval: 500 }
 const STRING_CONVERTER = 'org.apache.kafka.connect.storage.StringConverter'
@@ -40,12 +41,14 @@ afterAll(async () => {
   await Promise.all([kafka.stop(), postgres.stop(), mysql.stop(), rm(directory, { recursive: true })])
 })
 
-const guide = await readFile('docs/guide/kafka.md', 'utf8')
-const example = /## Replace Debezium's outbox router[^]*?```json\n([^]*?)```/.exec(guide)![1]!
+const guide = (await readFile('docs/guide/kafka.md', 'utf8')).split("## Replace Debezium's outbox router")[1]!
+const example = findCodeBlocks(guide, 'json')[0]!
 const documentedDestination = (JSON.parse(example) as { destinations: { order: { headers: object } } }).destinations
   .order
-const documentedFlags = /```sh\noutbox adopt --table outbox ([^]*?)```/
-  .exec(guide)![1]!
+const ADOPT_COMMAND = 'outbox adopt --table outbox '
+const documentedFlags = findCodeBlocks(guide, 'sh')
+  .find((code) => code.startsWith(ADOPT_COMMAND))!
+  .slice(ADOPT_COMMAND.length)
   .replaceAll('\\\n', '')
   .trim()
   .split(/\s+/)

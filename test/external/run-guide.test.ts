@@ -8,6 +8,7 @@ import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { createProject, packPackage } from '../support/commands/packed-package.js'
 import { createTmpdir } from '../support/commands/leftovers.js'
+import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const guide = await readFile('docs/guide/run-as-a-process.md', 'utf8')
 const extractFromGuide = (pattern: RegExp): string => pattern.exec(guide)![1]!
@@ -47,7 +48,7 @@ it.each([
 
     await writeFile(
       path.join(folder, 'outbox.json'),
-      extractFromGuide(/```json([^`]+)/).replace('8080', receiver.out.trim()),
+      findCodeBlocks(guide, 'json')[0]!.replace('8080', receiver.out.trim()),
     )
     const bin = 'node_modules/.bin/aurora-outbox-relay'
     expect(await node(bin, ...extractFromGuide(/^npx --no-install \S+ (migrate .+)/m).split(' ')).ended).toEqual([
@@ -56,7 +57,7 @@ it.each([
     ])
 
     const relay = node(bin, ...extractFromGuide(/^npx --no-install \S+ (run .+)/m).split(' '), '--port', '0')
-    await sql.query(extractFromGuide(/```sql([^`]+)/))
+    await sql.query(findCodeBlocks(guide, 'sql')[0]!)
     await expect
       .poll(() => receiver.out, pollOptions)
       .toContain('"data":{"orderId": "4952b04b-1d02-45ce-b3c3-68ea64b29005", "sku": "book", "quantity": 2}')

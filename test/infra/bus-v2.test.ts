@@ -15,9 +15,10 @@ import {
   buildOutboxProps,
   getWarningIds,
 } from './synthesis.js'
+import { findCodeBlocks, getExample } from '../support/manual/code-blocks.js'
 
 const guide = readFileSync('docs/guide/custom-event-bus.md', 'utf8')
-const { destinations } = JSON.parse(/```json([^`]+)/.exec(guide)![1]!) as {
+const { destinations } = JSON.parse(findCodeBlocks(guide, 'json')[0]!) as {
   destinations: { bus: { eventBusArn: string } }
 }
 const configured = destinations.bus
@@ -67,7 +68,7 @@ it('the example in custom-event-bus.md synthesizes with notices about the VPC en
     deadLetters: new Queue(stack, 'DeadLetters'),
     role: new Role(stack, 'Role', { assumedBy: new ServicePrincipal('events.amazonaws.com') }),
   }
-  runInNewContext(/example: subscriber -->\n```js([^`]+)/.exec(guide)![1]!, exampleGlobals)
+  runInNewContext(getExample(guide, 'subscriber'), exampleGlobals)
 
   const template = lintedTemplate(stack, 'bus-v2')
 

@@ -5,6 +5,7 @@ import { parseProcessConfig } from '../../src/config/file/process-config.js'
 import { readLocalConfig } from '../../src/local/config/local-config.js'
 import { readSections } from '../support/procedures/manual.js'
 import { exampleConfig, exampleStack, getWarningIds, temporaryApp } from './synthesis.js'
+import { parseCodeBlocks } from '../support/manual/code-blocks.js'
 
 type Json = Record<string, unknown>
 
@@ -27,8 +28,9 @@ const LOCAL_SECTION = 'guide/repair-a-consumer.md#Replay to one consumer'
 
 function parseExamples(text: string): Json[] {
   // Blocks marked with an "example" comment are messages, which the publishers' tests check.
-  const matches = text.matchAll(/(?<!<!-- example: .*\s+)```json.*\n([^]*?)```/g)
-  const blocks = [...matches].map(([, block = '']) => block.trim())
+  const blocks = parseCodeBlocks(text)
+    .filter(({ language, example }) => language === 'json' && example === undefined)
+    .map(({ code }) => code.trim())
   const values = blocks.map((block) => JSON.parse(block.startsWith('"') ? `{${block}}` : block) as Json)
 
   return values.filter((value) => !OTHER_JSON_KEYS.some((key) => key in value))

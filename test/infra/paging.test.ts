@@ -15,6 +15,7 @@ import {
   getResourcesByType,
   getWarningIds,
 } from './synthesis.js'
+import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const guide = readFileSync('docs/guide/paging.md', 'utf8')
 const billingTopic = 'arn:aws:sns:eu-central-1:111122223333:billing'
@@ -24,8 +25,7 @@ const requireModule = createRequire(import.meta.url)
 function createStackFromGuide() {
   const stack = otherStack()
   const { cluster, destinations } = buildOutboxProps(stack, {})
-  const code = guide
-    .match(/(?<=^```js\n)[^]*?(?=^```)/gm)!
+  const code = findCodeBlocks(guide, 'js')
     .join('\n')
     .replace(/^import (.+) from (.+)$/gm, 'const $1 = load($2);')
 

@@ -1,5 +1,4 @@
 // Synthesizes the owner's app and the other team's app from the code in share-an-outbox.md.
-import { readFileSync } from 'node:fs'
 import { Duration, Fn, type Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { EventBus } from 'aws-cdk-lib/aws-events'
@@ -8,14 +7,14 @@ import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambd
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { describe, expect, it } from 'vitest'
 import { ConsumerQueue, DataApiUser, OutboxRelay } from '../../lib/index.js'
+import { readCodeBlocks } from '../support/manual/code-blocks.js'
 import { runExample } from '../support/manual/run-example.js'
 import { buildOutboxProps, getWarningIds, otherStack, policyStatements, resource } from './synthesis.js'
 
-const guide = readFileSync('docs/guide/share-an-outbox.md', 'utf8')
-const blocks = [...guide.matchAll(/```ts\n([^]*?)```/g)].map(([, code]) => code)
+const blocks = readCodeBlocks('docs/guide/share-an-outbox.md', 'ts')
 const [createUser, connect, invokeRelay, consume, useOwnDatabase] = blocks
 
-async function synthesize(stack: Stack, steps: typeof blocks, variables: object): Promise<Template> {
+async function synthesize(stack: Stack, steps: (string | undefined)[], variables: object): Promise<Template> {
   const imports = { ConsumerQueue, DataApiUser, Duration, EventBus, Fn, ManagedPolicy }
   await runExample(steps.join('\n').replaceAll(/\bthis\b/g, 'stack'), { ...imports, ...variables, stack })
   return Template.fromStack(stack)
@@ -33,7 +32,7 @@ async function synthesizeOwner(profile: 'continuous' | 'on-demand') {
   return { stack, outbox, template, exports }
 }
 
-async function synthesizeTeam(steps: typeof blocks) {
+async function synthesizeTeam(steps: (string | undefined)[]) {
   const stack = otherStack()
   const code = Code.fromInline('//')
   const invoices = new LambdaFunction(stack, 'Handler', { runtime: Runtime.NODEJS_24_X, handler: 'a.b', code })

@@ -17,6 +17,7 @@ import {
   type PlannedResource,
   pretendCreated,
 } from './support/offline-plan.js'
+import { readCodeBlocks } from '../support/manual/code-blocks.js'
 
 let workspace: OfflineWorkspace
 /** The plan for an empty account. */
@@ -35,7 +36,7 @@ beforeAll(async () => {
   await workspace.write('main.tf.json', {
     module: { ...calls, three_parts: { ...calls.stored_settings, settings_secrets: 3 } },
   })
-  await workspace.write('guide.tf', /```hcl\n([^]*?)```/.exec(readFileSync('docs/guide/terraform.md', 'utf8'))![1]!)
+  await workspace.write('guide.tf', readCodeBlocks('docs/guide/terraform.md', 'hcl')[0]!)
   await workspace.write('same-apply.tf', readFileSync('test/terraform/same-apply.tf', 'utf8'))
 
   initialPlan = await plan(workspace)

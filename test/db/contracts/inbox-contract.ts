@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi, type MockInstance } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
@@ -8,6 +7,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import * as current from '../../../src/client/drivers/sql.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { readCodeBlocks } from '../../support/manual/code-blocks.js'
 
 export const INBOX_SCHEMA = 'inbox_under_test'
 
@@ -74,9 +74,9 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
 
   /** Returns the statements of the guide's SQL block for this engine that contains `text`. */
   function readGuideSql(text: string): string[] {
-    const blocks = readFileSync('docs/guide/plain-sql.md', 'utf8').split('```')
-    const block = blocks.find((it) => it.startsWith(`sql\n-- ${isMysql ? 'MySQL' : 'PostgreSQL'}`) && it.includes(text))
-    return block!.slice('sql'.length).replaceAll('outbox.', `${schema}.`).split(';').slice(0, -1)
+    const blocks = readCodeBlocks('docs/guide/plain-sql.md', 'sql')
+    const block = blocks.find((it) => it.startsWith(`-- ${isMysql ? 'MySQL' : 'PostgreSQL'}`) && it.includes(text))
+    return block!.replaceAll('outbox.', `${schema}.`).split(';').slice(0, -1)
   }
 
   let released: typeof current

@@ -1,19 +1,15 @@
 // Tests the advice that `status` and `pause` print, and how following it affects other events.
 import { randomUUID } from 'node:crypto'
-import { beforeEach, expect, inject, test } from 'vitest'
-import { runCli } from '../../../src/cli/main.js'
+import { beforeEach, expect, test } from 'vitest'
 import { handleCall } from '../../../src/console/handlers.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import type { CallName } from '../../../src/console/contract.js'
-import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { blocksBelow } from '../../support/commands/manual-steps.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/database/queue-rig.js'
+import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const url = mysqlUrl ?? (await freshDatabase('advised_commands')).url()
-const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
-const { write, claim, settle, query, dialect, store } = rig
+const rig = await startQueueRig('advised_commands')
+const { url, write, claim, settle, query, dialect, store } = rig
 
 beforeEach(async () => {
   await rig.clear(['queue', 'bus'], [{ eventType: '*', to: ['queue', 'bus'] }])
@@ -23,12 +19,7 @@ beforeEach(async () => {
   }
 })
 
-async function run(...args: readonly string[]) {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
-  const code = await runCli(args, terminal)
-  return { code, out: terminal.outText(), err: terminal.errText() }
-}
-
+const run = (...args: readonly string[]) => runOnDatabase(url, args)
 const readOutput = async (...args: readonly string[]): Promise<string> => (await run(...args)).out
 
 const callConsole = <Name extends CallName>(name: Name, request: object) =>

@@ -2,17 +2,15 @@ import { randomUUID } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, inject, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { handleCall } from '../../../src/console/handlers.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const url = mysqlUrl ?? (await freshDatabase('backlog_threshold')).url()
-const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+const rig = await startQueueRig('backlog_threshold')
+const { url } = rig
 const names = ['partner.eu', 'payments']
 const routes = [{ eventType: '*', to: names }]
 await rig.reset(names, routes)

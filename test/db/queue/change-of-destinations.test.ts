@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { beforeEach, describe, expect, inject, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { Route, Routing } from '../../../src/core/model/route.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
@@ -12,15 +12,13 @@ import { endPausesOfCreation, recordCreation } from '../../../src/operations/ins
 import { installOutbox } from '../../../src/operations/install/install-outbox.js'
 import { readOperatorPauses } from '../../../src/store/actions/pause.js'
 import { fence, SupersededError } from '../../../src/store/routing/fence.js'
+import { isMysql } from '../../support/database/engine.js'
 import { migrationContext } from '../../support/database/migrator-rig.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/database/queue-rig.js'
+import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const url = mysqlUrl ?? (await freshDatabase('change_of_destinations')).url()
-const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+const rig = await startQueueRig('change_of_destinations')
 const writer = await rig.openSession()
-const { write, claim, settle, act, executor } = rig
+const { url, write, claim, settle, act, executor } = rig
 
 beforeEach(() => rig.clear([], []))
 
@@ -635,7 +633,7 @@ describe('a migration that CloudFormation has canceled', () => {
     expect(unchecked).toEqual([])
   })
 
-  test.runIf(mysqlUrl !== undefined)(
+  test.runIf(isMysql)(
     "fails with SupersededError if the rollback starts while it's waiting for a SERIALIZABLE writer",
     async () => {
       await deploy('a q1 X')

@@ -1,11 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { describe, expect, inject, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { resolveSelector } from '../../../src/operations/actions/erase.js'
 import { continueErasure } from '../../../src/store/erasure/erasure.js'
+import { isMysql, mysqlUrl } from '../../support/database/engine.js'
 import { freshDatabase } from '../../support/database/postgres.js'
 import { mysqlQueueRig, type QueueRig, queueRig } from '../../support/database/queue-rig.js'
-
-const mysqlUrl = inject('mysqlUrl') as string | undefined
 
 /** The shared server has the C locale, where case applies only to the letters A to Z. */
 async function createPostgresRig(locale: string): Promise<QueueRig> {
@@ -14,7 +13,7 @@ async function createPostgresRig(locale: string): Promise<QueueRig> {
 }
 
 async function createRigs(): Promise<Record<string, QueueRig>> {
-  if (mysqlUrl !== undefined) {
+  if (isMysql) {
     return { 'simple case mapping': mysqlQueueRig(mysqlUrl) }
   }
 

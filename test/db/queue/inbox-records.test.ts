@@ -1,17 +1,13 @@
 // Tests how an operator looks up an event's consumers through the Data API.
-import { afterAll, beforeEach, describe, expect, inject, onTestFinished, test } from 'vitest'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { readEventDetails } from '../../../src/store/list/event-history.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { startTestDataApi } from '../../support/database/data-api.js'
-import { startMysqlDataApi } from '../../support/database/mysql.js'
-import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { startQueueRigWithDataApi } from '../../support/database/engine-data-api.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()
-const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const { api, rig } = await startQueueRigWithDataApi()
 const { query, dialect } = rig
 const isMysql = rig.engine === 'mysql'
 

@@ -1,6 +1,6 @@
 import mysql from 'mysql2/promise'
 import pg from 'pg'
-import { afterAll, expect, inject, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import * as mysqlDriver from '../../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../../src/client/drivers/pg.js'
@@ -10,12 +10,10 @@ import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-
 import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const url = mysqlUrl ?? (await freshDatabase('old_schema')).url()
-const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+const rig = await startQueueRig('old_schema')
+const { url } = rig
 
 // Release 0.3.0 installs this schema version, which has none of the routines and tables that these commands use.
 const SCHEMA = 'outbox_of_0_3_0'

@@ -1,12 +1,10 @@
-import { beforeAll, expect, inject, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import type { Intent } from '../../../src/console/contract.js'
 import { handleCall } from '../../../src/console/handlers.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { failed, mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { failed, startQueueRig } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const rig = mysqlUrl === undefined ? queueRig((await freshDatabase('other_statuses')).url()) : mysqlQueueRig(mysqlUrl)
+const rig = await startQueueRig('other_statuses')
 const outbox = {
   database: rig.executor as SqlDatabase,
   databaseName: '',

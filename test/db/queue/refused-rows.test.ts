@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeEach, expect, inject, test } from 'vitest'
+import { afterAll, beforeEach, expect, test } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
@@ -14,13 +14,11 @@ import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { createMonitor } from '../../../src/runtime/monitor.js'
 import { listRefusedRows } from '../../../src/store/adoption/refused-rows.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
-import { fakeTerminal } from '../../support/commands/fake-terminal.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { fakeTerminal, runOnDatabase } from '../../support/commands/fake-terminal.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const ownerUrl = mysqlUrl ?? (await freshDatabase('refused_rows')).url()
-const rig = mysqlUrl === undefined ? queueRig(ownerUrl) : mysqlQueueRig(ownerUrl)
+const rig = await startQueueRig('refused_rows')
+const ownerUrl = rig.url
 await rig.reset(['queue'], [{ eventType: '*', to: 'queue' }])
 const folder = await mkdtemp(path.join(tmpdir(), 'outbox-refused-'))
 afterAll(() => rm(folder, { recursive: true }))
@@ -42,10 +40,7 @@ beforeEach(async () => {
   }
 })
 
-async function outbox(...args: readonly (string | number)[]): Promise<{ code: number; out: string; err: string }> {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: operatorUrl } })
-  return { code: await runCli(args.map(String), terminal), out: terminal.outText(), err: terminal.errText() }
-}
+const outbox = (...args: readonly (string | number)[]) => runOnDatabase(operatorUrl, args.map(String))
 const send = (...flags: readonly (string | number)[]) => outbox('refused', 'send', '--reason', 'corrected', ...flags)
 
 const containing = (text: string): unknown => expect.stringContaining(text)

@@ -1,13 +1,13 @@
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { startQueueRig } from '../../support/database/queue-rig.js'
+import { readCodeBlocks } from '../../support/manual/code-blocks.js'
 
 const rig = await startQueueRig('removal')
 
 test('the SQL in the removal guide drops the schema and its roles but keeps the shared outbox_writer role', async () => {
   await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
   const isMysql = rig.engine === 'mysql'
-  const blocks = [...readFileSync('docs/guide/remove.md', 'utf8').matchAll(/^```sql\n([^]*?)^```$/gm)]
+  const blocks = readCodeBlocks('docs/guide/remove.md', 'sql')
   const [row] = isMysql ? [] : await rig.query<{ name: string }>('SELECT current_database() AS name')
   const scope = row === undefined ? 'outbox' : `${row.name}.outbox`
   const countRoles = async (pattern: string): Promise<number> => {
@@ -17,7 +17,7 @@ test('the SQL in the removal guide drops the schema and its roles but keeps the 
 
   expect(await countRoles(`outbox%.${scope}`)).toBe(6)
 
-  const sql = blocks[isMysql ? 1 : 0]?.[1]?.replaceAll('shop.outbox', scope) ?? ''
+  const sql = blocks[isMysql ? 1 : 0]?.replaceAll('shop.outbox', scope) ?? ''
   for (const statement of sql.split(';').filter((text) => text.trim() !== '')) {
     await rig.query(statement)
   }

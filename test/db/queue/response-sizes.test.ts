@@ -1,7 +1,7 @@
 // Each report must return the same result through the Data API as on a direct connection, even if the result exceeds
 // the API's size limits.
 import { randomUUID } from 'node:crypto'
-import { expect, inject, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { searchAuditLog } from '../../../src/store/actions/audit-log.js'
 import { readCauses } from '../../../src/store/monitor/causes.js'
@@ -12,13 +12,9 @@ import { readTraffic } from '../../../src/store/monitor/traffic.js'
 import { applyAction, countQueued, previewAction, readActionProgress } from '../../../src/store/actions/actions.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
-import { startTestDataApi } from '../../support/database/data-api.js'
-import { startMysqlDataApi } from '../../support/database/mysql.js'
-import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { startQueueRigWithDataApi } from '../../support/database/engine-data-api.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()
-const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const { api, rig } = await startQueueRigWithDataApi()
 const dataApi = api.databaseAs()
 await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
 

@@ -1,7 +1,7 @@
 // Work that could exceed the Data API's 45-second timeout in one statement is split up or bounded. These tests lower
 // the thresholds so that they need less data.
 import { randomUUID } from 'node:crypto'
-import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { maxCountedEvents, minDeepEvents } from '../../../src/core/model/backlog.js'
 import type { ErasureSelector } from '../../../src/core/model/erasure.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
@@ -19,13 +19,10 @@ import { continueErasure, previewErasure } from '../../../src/store/erasure/eras
 import { readSqlSources } from '../../../src/store/schema-files.js'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
-import { startTestDataApi } from '../../support/database/data-api.js'
-import { startMysqlDataApi } from '../../support/database/mysql.js'
-import { delivered, failed, ids, mysqlQueueRig, queueRig, unsent } from '../../support/database/queue-rig.js'
+import { startQueueRigWithDataApi } from '../../support/database/engine-data-api.js'
+import { delivered, failed, ids, unsent } from '../../support/database/queue-rig.js'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()
-const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const { api, rig } = await startQueueRigWithDataApi()
 const dataApi = api.databaseAs()
 const ago = (ms: number) => `${rig.dialect.now} - ${rig.dialect.ms(ms)}`
 const readRoutineSource = (name: string) =>

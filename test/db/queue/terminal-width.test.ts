@@ -1,15 +1,12 @@
-import { describe, expect, inject, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
-import { freshDatabase } from '../../support/database/postgres.js'
-import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const FAILED_ID = '0197f3a2-5b1c-7d3e-8f00-000000000001'
 const BLOCKED_ID = '0197f3a2-5b1c-7d3e-8f00-000000000002'
 
-const mysqlUrl = inject('mysqlUrl') as string | undefined
-const url = mysqlUrl ?? (await freshDatabase('terminal_width')).url()
-const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+const rig = await startQueueRig('terminal_width')
 
 await rig.clear(['audit', 'billing', 'bus'], [{ eventType: '*', to: ['billing'] }])
 await insertEvent(FAILED_ID)
@@ -31,7 +28,7 @@ async function insertEvent(id: string): Promise<void> {
 
 /** Returns a command's output in a terminal with the given width, or in a pipe if the width is undefined. */
 async function runAtWidth(command: string, width: number | undefined): Promise<string> {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: rig.url } })
   const screen = { stdoutIsTerminal: width !== undefined, outWidth: width, errWidth: width }
 
   await runCli(command.split(' '), { ...terminal, ...screen })

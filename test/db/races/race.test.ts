@@ -1,5 +1,6 @@
-import { expect, inject, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
+import { isMysql } from '../../support/database/engine.js'
 import { queueRig, startQueueRig } from '../../support/database/queue-rig.js'
 import { MIN_EVENTS, runRace } from './race.js'
 
@@ -10,7 +11,7 @@ const seconds = Number(process.env['OUTBOX_RACE_SECONDS'] ?? 4)
 
 /** On PostgreSQL the race gets its own server, which it kills. On MySQL it uses the shared one. */
 async function startServer() {
-  if ((inject('mysqlUrl') as string | undefined) !== undefined) {
+  if (isMysql) {
     return { rig: await startQueueRig('race'), restarts: 0 }
   }
   const server = await startPostgres()

@@ -9,6 +9,7 @@ import { pathToFileURL } from 'node:url'
 import { root } from '../../../scripts/build.mjs'
 import { CleanUp, mustSucceed, getSanitizedEnvironment, runProgram } from '../deploy-check/program.js'
 import { runSteps, type Step } from '../deploy-check/steps.js'
+import { findCodeBlocks } from '../../support/manual/code-blocks.js'
 
 const TOOLCHAINS = [
   { node: 20, npm: 10 },
@@ -57,7 +58,7 @@ async function createProject(folder: string, manifest: object = {}): Promise<str
 
 async function installFromGit(): Promise<string> {
   const page = await readFile(path.join(root, 'docs/guide/get-started.md'), 'utf8')
-  const block = /```sh\n([^`]*git\+<[^`]*)```/.exec(page)?.[1]
+  const block = findCodeBlocks(page, 'sh').find((code) => code.includes('git+<'))
   assert(block, 'get-started.md has no commands that install from git')
   return block
     .replace(/<URL[^>]*>/, pathToFileURL(root).href)

@@ -1,3 +1,4 @@
+import { runCli } from '../../../src/cli/main.js'
 import type { Terminal } from '../../../src/cli/output/terminal.js'
 
 /** A terminal that captures a command's output. */
@@ -24,4 +25,11 @@ export function fakeTerminal(
     outText: () => out,
     errText: () => err,
   }
+}
+
+/** Runs a command in this process on the database at `url`, and returns its exit code and output. */
+export async function runOnDatabase(url: string, args: readonly string[]) {
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+  const code = await runCli(args, terminal)
+  return { code, out: terminal.outText(), err: terminal.errText() }
 }

@@ -1,18 +1,14 @@
 import { writeFile } from 'node:fs/promises'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { runCli } from '../../../src/cli/main.js'
 import { startDatabaseServer } from '../../../src/local/setup/database-server.js'
 import { type RelayLogEntry, runRelay } from '../../../src/runtime/process/index.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { changeUrl, openForTest, run } from '../database/direct.js'
-import { fakeTerminal } from './fake-terminal.js'
+import { runOnDatabase } from './fake-terminal.js'
 import type { Ended } from './outbox-command.js'
 import { insertEvents, startProcessRig } from './relay-process.js'
 
-async function outbox(url: string, line: string): Promise<Ended> {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
-  return { code: await runCli(line.split(' '), terminal), out: terminal.outText(), err: terminal.errText() }
-}
+const outbox = (url: string, line: string): Promise<Ended> => runOnDatabase(url, line.split(' '))
 
 async function migrate(url: string, options = ''): Promise<void> {
   expect(await outbox(url, `migrate ${options}`.trim())).toMatchObject({ code: 0 })

@@ -1,11 +1,10 @@
 import { readFileSync } from 'node:fs'
+import { findCodeBlocks } from '../manual/code-blocks.js'
 
 /** Returns the code blocks in the specified language from a section of the manual. */
 export function blocksBelow(document: string, heading: string, language: string): readonly string[] {
   const [section = ''] = (`\n${readFileSync(document, 'utf8')}`.split(`\n${heading}\n`)[1] ?? '').split(/^##+ /m)
-  const blocks = [...section.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, 'gm'))].map(
-    ([, code = '']) => code,
-  )
+  const blocks = findCodeBlocks(section, language)
   if (blocks.length === 0) {
     throw new Error(`${document} has no ${language} block below "${heading}"`)
   }

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { readFileSync } from 'node:fs'
 import pg from 'pg'
 import { afterAll } from 'vitest'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { freshDatabase, type FreshDatabase } from './postgres.js'
+import { blocksBelow } from '../commands/manual-steps.js'
 
 /** A dedicated connection with separate transactions and cached plans. Parses bigint values as numbers. */
 export interface Session {
@@ -126,10 +126,5 @@ export async function countPagesRead(session: Session, sql: string, values: read
 
 /** Returns the first SQL block below a heading, adapted to an outbox in `schema`. */
 export function documentSql(document: string, heading: string, schema = 'outbox'): string {
-  const [, below] = readFileSync(document, 'utf8').split(`\n${heading}\n`)
-  const sql = /^```sql\n([^]*?)^```$/m.exec(below ?? '')?.[1]
-  if (sql === undefined) {
-    throw new Error(`${document} has no SQL below "${heading}"`)
-  }
-  return sql.replaceAll('outbox.', `${schema}.`)
+  return blocksBelow(document, heading, 'sql')[0]!.replaceAll('outbox.', `${schema}.`)
 }

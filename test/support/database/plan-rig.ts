@@ -1,5 +1,6 @@
-import { afterAll, inject } from 'vitest'
+import { afterAll } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
+import { isMysql, mysqlUrl } from './engine.js'
 import { outboxDatabase } from './outbox-sql.js'
 import { startCountingPlanRows } from './plan-rows.js'
 import { mysqlQueueRig, queueCalls, type QueueCalls, type QueueRig } from './queue-rig.js'
@@ -53,8 +54,7 @@ export const planTables = (engine: PlanRig['engine']): string[] =>
 
 /** Starts the rig on the current project's engine. */
 export async function startPlanRig(name: string): Promise<PlanRig> {
-  const mysqlUrl = inject('mysqlUrl') as string | undefined
-  const rig = mysqlUrl === undefined ? await setUpPostgres(name) : await setUpMysql(mysqlUrl)
+  const rig = isMysql ? await setUpMysql(mysqlUrl) : await setUpPostgres(name)
   const { query } = rig.session
   await query(`INSERT INTO outbox.destinations (name) VALUES ('other')`)
 

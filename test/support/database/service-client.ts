@@ -1,12 +1,10 @@
-import { inject } from 'vitest'
 import { createDataApiDatabase, createRdsDataClient } from '../../../src/client/drivers/data-api.js'
-import { startTestDataApi } from './data-api.js'
-import { startMysqlDataApi } from './mysql.js'
+import { startEngineDataApi } from './engine-data-api.js'
+import { isMysql } from './engine.js'
 
 /** Starts a Data API on the project's engine, and connects to it using the public client. */
 export async function startServiceClient() {
-  const isMysql = (inject('mysqlUrl') as string | undefined) !== undefined
-  const api = await (isMysql ? startMysqlDataApi() : startTestDataApi())
+  const api = await startEngineDataApi()
 
   const { resourceArn, secretArn } = api
   const options = { resourceArn, secretArn, database: api.database, client: createRdsDataClient(api.clientConfig) }

@@ -13,7 +13,7 @@ import { CfnRule, EventBus } from 'aws-cdk-lib/aws-events'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { type CfnSecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { afterAll, inject } from 'vitest'
+import { afterAll } from 'vitest'
 import { DataApiUser, type DataApiUserProps, OutboxRelay, type OutboxRelayProps } from '../../../lib/index.js'
 import type { LocalFunction } from '../../../src/local/lambda/local-function.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
@@ -23,6 +23,7 @@ import { PlayedStack, type Resources } from './cloudformation-player.js'
 import { receiveQueueMessages, sdkOptions } from '../local-stack/local-services.js'
 import { runOutbox } from '../commands/outbox-command.js'
 import { startTestStack } from '../local-stack/test-stack.js'
+import { engine } from '../database/engine.js'
 
 /** One version of the team's CDK app. */
 export interface ShopApp extends Pick<
@@ -75,7 +76,6 @@ function synthesizeResources(stack: Stack): Resources {
 
 /** Starts the account's services. Call it at the top level. */
 export async function startShopAccount() {
-  const engine = inject('mysqlUrl') === undefined ? 'postgres' : 'mysql'
   const { stack: local, clients } = await startTestStack({ engine, relays: 0 })
   const { endpoint, resourceArn, secretArn, database, queues } = local.description
 

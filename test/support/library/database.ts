@@ -1,8 +1,9 @@
 // The database that plans run against. It injects faults without real waits and reports what each plan stored.
 import { RDSData } from '@aws-sdk/client-rds-data'
-import { afterAll, inject } from 'vitest'
+import { afterAll } from 'vitest'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
+import { isMysql, mysqlUrl } from '../database/engine.js'
 import { startTestDataApi, type ServedDataApi } from '../database/data-api.js'
 import { startMysqlServiceDatabase, type MysqlDataApi } from '../database/mysql.js'
 import type { Loss } from './plans.js'
@@ -41,8 +42,7 @@ export class PlanDatabase {
 
   /** Creates a database on the current project's engine. It's dropped after the file's last test. */
   static async start(): Promise<PlanDatabase> {
-    const mysqlUrl = inject('mysqlUrl') as string | undefined
-    const { engine, api, url, query, connect } = await (mysqlUrl === undefined ? setUpPostgres() : setUpMysql(mysqlUrl))
+    const { engine, api, url, query, connect } = await (isMysql ? setUpMysql(mysqlUrl) : setUpPostgres())
     for (const sql of [
       'CREATE TABLE marks (plan integer, mark varchar(100))',
       `CREATE PROCEDURE add_mark(p_plan integer, p_mark varchar(100)) LANGUAGE SQL ${engine === 'mysql' ? ADD_MARK : `AS '${ADD_MARK}'`}`,

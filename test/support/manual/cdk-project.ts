@@ -2,10 +2,9 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import ts from 'typescript'
+import { parseCodeBlocks } from './code-blocks.js'
 
 const TEMPLATE = 'node_modules/aws-cdk/lib/init-templates/app/typescript/tsconfig.json'
-/** An excerpt or a copy of a file has more words in its fence. The tutorial's files are compiled whole instead. */
-const BLOCK = /^ *```(?:ts|typescript)\n([^]*?)^ *```$/gm
 const OTHER_PAGES = ['docs/guide/other-libraries.md', 'docs/guide/replace-a-dual-write.md']
 const DRIVERS = ['data-api', 'drizzle', 'kysely', 'mysql2', 'pg', 'prisma', 'sql']
 
@@ -37,8 +36,10 @@ export function writeCdkProject(folder: string): number {
   let blockCount = 0
   for (const page of compiledPages()) {
     const text = readFileSync(page, 'utf8')
-    for (const { 1: code = '', index } of text.matchAll(BLOCK)) {
-      const [, name = `line-${text.slice(0, index).split('\n').length}.ts`] = /^ *\/\/ (\S+\.ts)\n/.exec(code) ?? []
+    // An excerpt or a copy of a file has more words in its fence. The tutorial's files are compiled whole instead.
+    const blocks = parseCodeBlocks(text).filter(({ info }) => info === 'ts' || info === 'typescript')
+    for (const { code, start } of blocks) {
+      const [, name = `line-${text.slice(0, start).split('\n').length}.ts`] = /^ *\/\/ (\S+\.ts)\n/.exec(code) ?? []
       write(`${page}/${name}`, toModule(code))
       blockCount += 1
     }

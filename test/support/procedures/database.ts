@@ -1,9 +1,10 @@
 // The shop's database on the current project's engine. It contains the outbox, the inbox and a service table.
 import mysql from 'mysql2/promise'
 import pg from 'pg'
-import { afterAll, inject } from 'vitest'
+import { afterAll } from 'vitest'
 import * as onMysql from '../../../src/client/drivers/mysql2.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
+import { isMysql, mysqlUrl } from '../database/engine.js'
 import { postgresConnection } from '../database/connection.js'
 import { mysqlCalls } from '../database/mysql-connection.js'
 import { startMysqlDataApi } from '../database/mysql.js'
@@ -13,10 +14,8 @@ export type ShopDatabase = Awaited<ReturnType<typeof openDatabase>>
 
 /** Call it at the top level of a test file. */
 export async function openDatabase() {
-  const server = inject('mysqlUrl') as string | undefined
-  const isMysql = server !== undefined
   const url = isMysql
-    ? new URL((await startMysqlDataApi(['outbox'])).database, server).href
+    ? new URL((await startMysqlDataApi(['outbox'])).database, mysqlUrl).href
     : (await freshDatabase('procedures')).url()
   const pool = isMysql ? mysql.createPool(url) : new pg.Pool({ connectionString: url })
   afterAll(() => pool.end())

@@ -1,5 +1,6 @@
 // Reads the sections of the manual and finds their commands.
 import { readdirSync, readFileSync } from 'node:fs'
+import { parseCodeBlocks, withoutBlocks } from '../manual/code-blocks.js'
 
 export interface Command {
   /** The command on one line, or the whole text of an SQL block. */
@@ -10,14 +11,10 @@ export interface Command {
   readonly end: number
 }
 
-const BLOCK = /^ *```(\w*).*\n([^]*?)^ *```$/dgm
 const PROGRAM = /npx --no-install aurora-outbox-relay/g
 const ACTION = /\boutbox (retry|send|redrive|reroute|release|discard|acknowledge|replay|pause|resume|erase|adopt)\b/
 const OTHER_CHANGE =
   /\boutbox (refused (send|discard)|doctor --repair)|\baws sqs (purge-queue|delete-message|start-message-move)/
-
-/** Replaces the code blocks with spaces so that offsets are preserved. */
-const withoutBlocks = (text: string) => text.replaceAll(BLOCK, (block) => ' '.repeat(block.length))
 
 /** Returns the text of every section of the users' pages, by names such as `reference/runbook.md#Failed events`. */
 export function readSections(): ReadonlyMap<string, string> {
@@ -37,8 +34,7 @@ function readPageSections(page: string) {
 
 /** Returns the commands of a section in its order. Outside a block, a command needs `--all`, or a flag with a value. */
 export function parseSectionCommands(section: string): readonly Command[] {
-  const inBlocks = [...section.matchAll(BLOCK)].flatMap(({ 1: language, 2: body = '', indices }) => {
-    const [start, end] = indices![2]!
+  const inBlocks = parseCodeBlocks(section).flatMap(({ language, code: body, start, end }) => {
     if (language === 'sql') {
       return [{ code: body, language, start, end } as const]
     }
@@ -69,4 +65,6 @@ export const changesEvents = ({ code }: Command): boolean => ACTION.test(code) |
 
 /** Returns the shell blocks of a section. */
 export const shellBlocks = (section: string): readonly string[] =>
-  [...section.matchAll(BLOCK)].filter(([, language]) => language === 'sh').map(([block]) => block)
+  parseCodeBlocks(section)
+    .filter(({ language }) => language === 'sh')
+    .map(({ text }) => text)

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { fromSqs } from '../../../src/client/inbox/sqs-record.js'
+import { getExample } from '../../support/manual/code-blocks.js'
 
 const document = readFileSync(new URL('../../../docs/reference/messages.md', import.meta.url), 'utf8')
 /** Another test compares these examples with what the relay sends. */
-const readExample = (name: string): string =>
-  new RegExp(`example: ${name} -->\\n\`\`\`json\\n([^]*?)\\n\`\`\``).exec(document)![1]!
+const readExample = (name: string): string => getExample(document, name)
 
 const attributes = Object.entries(
   JSON.parse(readExample('sqs attributes')) as Record<string, { readonly StringValue: string }>,

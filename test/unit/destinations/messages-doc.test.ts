@@ -5,17 +5,10 @@ import { createEventBridgePublisher } from '../../../src/destinations/eventbridg
 import { createSnsPublisher } from '../../../src/destinations/sns/connect.js'
 import { createSqsPublisher } from '../../../src/destinations/sqs/connect.js'
 import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { getExample } from '../../support/manual/code-blocks.js'
 
 const document = readFileSync(new URL('../../../docs/reference/messages.md', import.meta.url), 'utf8')
-
-/** Returns the JSON text below `<!-- example: NAME -->` verbatim. */
-function readExample(name: string): string {
-  const block = new RegExp(`^<!-- example: ${name} -->\\n\`\`\`json\\n([^]*?)\\n\`\`\`$`, 'm').exec(document)?.[1]
-  if (block === undefined) {
-    throw new Error(`docs/reference/messages.md has no example "${name}"`)
-  }
-  return block
-}
+const readExample = (name: string): string => getExample(document, name)
 
 /** The row that the document inserts. */
 const event = outboundEvent({

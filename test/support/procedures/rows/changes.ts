@@ -2,10 +2,12 @@
 import { runInNewContext } from 'node:vm'
 import { addSubscriber, DECLARATION_STEP, deploySubscriber, GUIDE, IDLE, limitToTypes } from '../event-types.js'
 import { nothing, type Reader, type Row } from '../row.js'
+import { findCodeBlocks } from '../../manual/code-blocks.js'
 
 /** Returns the routes in a section's example. The shop already has a `billing`, so `accounting` takes its place. */
 function parseRoutes(text: string): Record<string, readonly string[]> {
-  const code = /```ts\s*routes:([^`]*)/.exec(text)![1]!.replaceAll('billing', 'accounting')
+  const block = findCodeBlocks(text, 'ts').find((code) => code.trimStart().startsWith('routes:'))!
+  const code = block.replace('routes:', '').replaceAll('billing', 'accounting')
   const routes = runInNewContext(code) as { eventType: string; to: string | string[] }[]
   return Object.fromEntries(routes.map(({ eventType, to }) => [eventType, [to].flat()]))
 }

@@ -3,6 +3,7 @@ import { fillInPlaceholders } from '../../commands/manual-steps.js'
 import { DECLARATION_STEP } from '../event-types.js'
 import { nothing, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
+import { findCodeBlocks } from '../../manual/code-blocks.js'
 
 const page = 'guide/repair-a-consumer.md'
 const LONG_AGO = '2020-01-01'
@@ -11,7 +12,7 @@ const addDestination = (shop: Shop, name: string) => () => shop.deploy({ [name]:
 
 /** Deploys the entry of the configuration file that the section shows. */
 const deployEntry = (shop: Shop, text: string) =>
-  shop.deploy(JSON.parse(`{${/```json\n([^`]*)/.exec(text)![1]}}`) as never)
+  shop.deploy(JSON.parse(`{${findCodeBlocks(text, 'json')[0]!}}`) as never)
 
 /** What the reader of "Dropped events" does for a consumer that has had no events from `source` since `start`. */
 function droppedEvents(shop: Shop, source: string, consumer: string, start: string, reconnect: () => Promise<void>) {
