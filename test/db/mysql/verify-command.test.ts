@@ -18,6 +18,17 @@ it(
         verifyDatabase(opened, { clock: systemClock, timeoutMs: 240_000, stop: new AbortController().signal }),
     )
 
+    expect(checks.map(({ name }) => name)).toEqual([
+      'connection',
+      'migration',
+      'write',
+      'claim',
+      'unicode',
+      'large payload',
+      'settle',
+      'idle wait',
+      'removal',
+    ])
     expect(checks.filter(({ status }) => status !== 'ok')).toEqual([])
     expect(await api.query('SHOW DATABASES LIKE ?', [schema])).toEqual([])
     expect(await api.query('SELECT user FROM mysql.tables_priv WHERE db = ?', [schema])).toEqual([])
