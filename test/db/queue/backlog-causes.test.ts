@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { loadTotals } from '../../../src/core/relay/request-load.js'
 import { readContrasts } from '../../../src/operations/diagnostics/contrast.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
@@ -206,7 +207,7 @@ describe.each([
   })
 
   async function readProblem(): Promise<string | undefined> {
-    const checks = checkDeliveries(await readDeliveryState(rig.executor, 'outbox'), 'outbox')
+    const checks = checkDeliveries(await readDeliveryState(rig.executor as SqlDatabase, 'outbox'), 'outbox')
     return checks.find(({ text }) => text.includes(errorCode))?.lines?.join('\n')
   }
 

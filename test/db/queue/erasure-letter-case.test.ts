@@ -104,7 +104,13 @@ describe.each(Object.entries(rigs))('an erasure by text with %s', (_, rig) => {
 
   test.runIf(rig.engine === 'mysql')('names the flag when it rejects search text with Ⱥ', async () => {
     await clear()
-    const flags = { ids: '--id', aggregateId: '--aggregate', orderingKey: '--key', containing: '--containing' }
+    const flags = {
+      ids: '--id',
+      aggregateId: '--aggregate',
+      aggregateType: '--aggregate-type',
+      orderingKey: '--key',
+      containing: '--containing',
+    }
 
     const resolving = resolveSelector(rig.executor, 'outbox', { containing: 'Mary Ⱥlice' }, flags)
 
