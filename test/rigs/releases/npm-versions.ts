@@ -57,9 +57,9 @@ async function createProject(folder: string, manifest: object = {}): Promise<str
 }
 
 async function installFromGit(): Promise<string> {
-  const page = await readFile(path.join(root, 'docs/guide/get-started.md'), 'utf8')
+  const page = await readFile(path.join(root, 'docs/reference/versions.md'), 'utf8')
   const block = findCodeBlocks(page, 'sh').find((code) => code.includes('git+<'))
-  assert(block, 'get-started.md has no commands that install from git')
+  assert(block, 'versions.md has no commands that install from git')
   return block
     .replace(/<URL[^>]*>/, pathToFileURL(root).href)
     .replace('<commit>', await runShell(root, 'git rev-parse HEAD'))
