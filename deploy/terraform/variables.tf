@@ -70,8 +70,8 @@ variable "endpoint" {
 
 variable "proxy" {
   description = <<-EOT
-    An RDS Proxy in front of that database. Add the secrets from the user_secret_arns output to it. The module opens the security groups for the
-    functions. Omit any that endpoint already opens on the same port.
+    An RDS Proxy for the database in endpoint. Add the secrets from the user_secret_arns output to the proxy. The module allows
+    the functions to connect to the proxy's security groups. Omit any group that's also in endpoint with the same port.
   EOT
   type = object({
     host               = string

@@ -24,9 +24,11 @@ export function renderSchemaDump(engine: EngineName, sources: SqlSources, instal
 
   const tables = Object.keys(tableComments).flatMap((name) => snapshot.tables.filter((table) => table.name === name))
   const title = `Schema version ${sources.migrations.length} on ${engine === 'mysql' ? 'MySQL' : 'PostgreSQL'}`
+  const command = engine === 'mysql' ? 'outbox migrate --print --engine mysql' : 'outbox migrate --print'
   const paragraphs = [
     wrap(
-      `${title}, with the inbox. This file is for reading. \`outbox migrate --print\` prints the script that installs it.`,
+      `${title}, with the inbox. This file is for reference only. To print the installation script, run ` +
+        `\`${command}\`. For the inbox's script, run it again with --inbox.`,
       '-- ',
     ),
     ...tables.map((table) => renderTable(table, snapshot)),
