@@ -19,7 +19,32 @@ const program = ts.createProgram(
   host,
 )
 const checker = program.getTypeChecker()
-const printer = ts.createPrinter({ removeComments: true }, { substituteNode: (_hint, node) => expandLookup(node) })
+const printer = ts.createPrinter(
+  { removeComments: true },
+  { substituteNode: (_hint, node) => omitCompatibilityTypes(expandLookup(node)) },
+)
+
+/** These types only keep older programs compiling, so the reference doesn't mention them. */
+const COMPATIBILITY_TYPES = /\b(NoAttemptDetails|RemovedMetricName|TotalBacklog)\b/
+
+/** Removes the parts of a union or intersection that refer to a compatibility type. */
+function omitCompatibilityTypes(node: ts.Node): ts.Node {
+  // A node that the compiler synthesized has a negative position and no source text.
+  if (node.pos < 0 || !(ts.isUnionTypeNode(node) || ts.isIntersectionTypeNode(node))) {
+    return node
+  }
+
+  const types = node.types.filter((type) => !COMPATIBILITY_TYPES.test(type.getText()))
+  if (types.length === node.types.length) {
+    return node
+  }
+
+  const [first] = types
+  if (first !== undefined && types.length === 1) {
+    return ts.isParenthesizedTypeNode(first) ? first.type : first
+  }
+  return ts.isUnionTypeNode(node) ? ts.factory.createUnionTypeNode(types) : ts.factory.createIntersectionTypeNode(types)
+}
 
 /** Replaces a type such as `(typeof columns)[number]` with its values because readers can't see the constant. */
 function expandLookup(node: ts.Node): ts.Node {
@@ -170,7 +195,7 @@ export function findReferencedTypes(node: ts.Node | undefined): ts.Symbol[] {
 
 function findOwnType(name: ts.Node): ts.Symbol[] {
   const symbol = checker.getSymbolAtLocation(name)
-  if (symbol === undefined || symbol.flags & ts.SymbolFlags.TypeParameter) {
+  if (symbol === undefined || symbol.flags & ts.SymbolFlags.TypeParameter || COMPATIBILITY_TYPES.test(symbol.name)) {
     return []
   }
 

@@ -7,7 +7,7 @@ export interface KafkaRecord {
   readonly value?: unknown
   /** The headers, as an object, a map or a list. */
   readonly headers?: unknown
-  /** `CREATE_TIME` or `LOG_APPEND_TIME` in records from Lambda, whose values are base64-encoded. */
+  /** Set by Lambda to `CREATE_TIME` or `LOG_APPEND_TIME`. If it's a string, a string `value` is decoded from base64. */
   readonly timestampType?: unknown
 }
 

@@ -15,7 +15,11 @@ export interface Gateway {
 }
 
 /**
- * A request that contained messages, together with its response.
+ * A request that sent messages, together with its response:
+ *
+ * - `call`: The `service`, the `operation` and the HTTP `request`.
+ * - `answer`: The response's `status`, `headers` and `body`, or `null` if there's no response.
+ * - `answered`: Whether the response is sent. A fault can close the connection instead.
  *
  * @hidden
  */

@@ -44,18 +44,18 @@ const THROTTLES: Readonly<Record<ServiceName, { readonly name: string; readonly 
   scheduler: { name: 'ThrottlingException', status: 429 },
 }
 
-/**
- * Holds the active fault rules and evaluates them for each request.
- *
- * @hidden
- */
+/** The rules that make a local stack's emulated services fail or respond slowly. */
 export class Faults {
   #seed = 1
   #rules: readonly ActiveRule[] = []
   readonly #resourceOf: (destination: string) => string
   readonly #nowMs: () => number
 
-  /** `resourceOf` resolves a destination name to its queue, topic or bus, and returns other names unchanged. */
+  /**
+   * `resourceOf` resolves a destination name to its queue, topic or bus, and returns other names unchanged.
+   *
+   * @hidden
+   */
   constructor(
     resourceOf: (destination: string) => string = (name) => name,
     nowMs: () => number = () => performance.now(),
@@ -93,7 +93,11 @@ export class Faults {
     this.#rules = []
   }
 
-  /** Evaluates the rules for a request in order. Request-level faults are applied before entry-level faults. */
+  /**
+   * Evaluates the rules for a request in order. Request-level faults are applied before entry-level faults.
+   *
+   * @hidden
+   */
   plan(subject: FaultSubject): FaultPlan {
     const activeRules = this.#rules.filter(
       ({ rule }) => rule.service === subject.service && (rule.operation ?? subject.operation) === subject.operation,

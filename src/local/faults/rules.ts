@@ -74,9 +74,15 @@ export const faultsSchema = z.strictObject({
 })
 
 export type FaultRule = z.output<typeof rule>
-/** The faults to inject. docs/reference/local.md describes the rules. */
+/**
+ * The faults to inject: a list of `rules` and an optional random `seed`. For the format, see docs/reference/local.md.
+ */
 export type FaultSetting = z.input<typeof faultsSchema>
-/** The faults that the local stack injects. */
+/**
+ * The current `seed` and `rules`. Each rule also has `hits`, the number of times that it was triggered.
+ *
+ * @hidden
+ */
 export type FaultReport = {
   /** The random seed used to apply `rate`. */
   readonly seed: number

@@ -9,7 +9,12 @@ export interface DatabaseLogin {
 }
 
 /**
- * The database server behind a local stack.
+ * The database server behind a local stack. These are its main members:
+ *
+ * - `engine`, `host`, `port` and `superuser`: The connection settings.
+ * - `url(database)`: Returns a connection string.
+ * - `crash()`: Kills all of the server's processes.
+ * - `restart()`: Starts the server again with the same port and data.
  *
  * @hidden
  */
