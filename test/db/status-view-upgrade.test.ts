@@ -116,6 +116,29 @@ describe('upgrading from 0.13.0', () => {
     expect(await query('SELECT id FROM reports.deliveries')).toHaveLength(5)
   })
 
+  test.skipIf(isMysql).each([
+    ['the migrator', () => runMigrator(migrate)],
+    ['the printed script', runPrintedUpgrade],
+  ])("with %s replaces the status view and keeps the user's options", async (_, upgrade) => {
+    const readView = () =>
+      query(`SELECT pg_get_viewdef(oid) AS definition, reloptions FROM pg_class WHERE oid = 'outbox.status'::regclass`)
+    await installRelease()
+    // PostgreSQL 15 added security_invoker.
+    const [server] = await query('SHOW server_version_num')
+    const options = ['security_barrier=true']
+    if (Number(server?.['server_version_num']) >= 150_000) {
+      options.push('security_invoker=true')
+    }
+    await query(`ALTER VIEW outbox.status SET (${options.join()})`)
+    const [before] = await readView()
+
+    await upgrade()
+
+    const [after] = await readView()
+    expect(after?.['definition']).not.toBe(before?.['definition'])
+    expect(after?.['reloptions']).toEqual(options)
+  })
+
   test('keeps the rows of the status view for events in every state', async () => {
     await installRelease()
     await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])

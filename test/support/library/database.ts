@@ -20,7 +20,7 @@ interface Session {
   query(sql: string): Promise<unknown>
 }
 
-const lockRow = (id: number): string => `SELECT id FROM locks WHERE id = ${id} FOR UPDATE`
+export const lockRow = (id: number): string => `SELECT id FROM locks WHERE id = ${id} FOR UPDATE`
 
 export class PlanDatabase {
   /** The caller's AWS SDK client, with retries disabled. */
