@@ -30,9 +30,9 @@ const [sendMessage = '', queueStack = '', queueService = '', queueTest = ''] = g
 const [putEvents = '', busStack = '', busService = ''] = getCodeBlocks(
   'guide/replace-a-dual-write.md#Replace a `putEvents` call',
 )
-const [, busTest = ''] = getCodeBlocks('guide/existing-app.md#Test your EventBridge rules')
-const [grant = ''] = getCodeBlocks('guide/existing-app.md#Keep your database user')
-const [ormService = ''] = getCodeBlocks('guide/existing-app.md#Keep your ORM')
+const [, busTest = ''] = getCodeBlocks('guide/test-your-service.md#Test your EventBridge rules')
+const [, grants = ''] = getCodeBlocks('guide/existing-app.md#Add a migration')
+const [, drizzleWrite = ''] = getCodeBlocks('guide/existing-app.md#Write events')
 const [tracedWrite = ''] = getCodeBlocks('guide/tracing.md#Continue an X-Ray trace')
 const [devScript = ''] = getCodeBlocks('reference/local.md#Run your consumer')
 
@@ -61,7 +61,7 @@ function createProject(files: Record<string, string>): string {
 /** Runs tests that connect as a service's user with the manual's grant, and returns the report. */
 async function runAsService(tests: string, files: Record<string, string>): Promise<string> {
   expect(tests).toContain('stack.createUser')
-  expect(tests).toContain(grant.split(';')[0])
+  expect(tests).toContain(/^GRANT [^;]+/m.exec(grants)![0])
 
   const cwd = createProject({ ...files, 'package.json': '{ "type": "module" }', 'orders.test.js': tests })
   const { stdout } = await run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })
@@ -137,10 +137,13 @@ test("the putEvents guide's stack reuses the bus and configures both event sourc
 })
 
 test('the putEvents, ORM and X-Ray examples in the guides write the expected events', async () => {
-  const models = `
+  const ormService = `
+    import { createOutbox } from 'aurora-outbox-relay/drizzle'
     import { drizzle } from 'drizzle-orm/node-postgres'
     import { integer, pgTable, text } from 'drizzle-orm/pg-core'
     export const db = drizzle(process.env.DATABASE_URL), orders = pgTable('orders', { id: integer(), sku: text() })
+    const outbox = createOutbox()
+    export async function placeOrder(order) { ${drizzleWrite} }
   `
   const moreTests = `
     const received = async () => (await stack.receive('bus')).Records.map(({ body }) => JSON.parse(body))
@@ -161,11 +164,12 @@ test('the putEvents, ORM and X-Ray examples in the guides write the expected eve
       const orm = await import('./orm.js')
       await orm.placeOrder({ id: 44, sku: 'pen' }).finally(() => orm.db.$client.end())
       await stack.invoke('relay')
-      assert.deepEqual(await received(), [['shop.orders', 'Order Placed', { id: 44, sku: 'pen' }]])
+      assert.deepEqual(await received(), [['shop.orders', 'OrderPlaced', { id: 44, sku: 'pen' }]])
     })
 
     test('the trace is stored if there is one', async () => {
       const outbox = (await import('aurora-outbox-relay/data-api')).createOutbox()
+      await owner.execute({ sql: 'DELETE FROM outbox.events', repeatable: true })
       const write = () => owner.transaction(async (tx) => { ${tracedWrite} })
       const root = (process.env._X_AMZN_TRACE_ID = 'Root=1-67891233-abcdef012345678912345678')
       await write()
@@ -176,7 +180,7 @@ test('the putEvents, ORM and X-Ray examples in the guides write the expected eve
     })
   `
 
-  const report = await runAsService(busTest + moreTests, { 'orders.js': busService, 'orm.js': models + ormService })
+  const report = await runAsService(busTest + moreTests, { 'orders.js': busService, 'orm.js': ormService })
 
   expect(report).toMatch(/^# pass 4\n# fail 0$/m)
 })

@@ -5,4 +5,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
  * data.
  */
 export const noTransaction = (advice: string): ConfigurationError =>
-  new ConfigurationError('tx', `tx is not an open transaction: ${advice}`)
+  new ConfigurationError(
+    'tx',
+    `tx is not an open transaction: ${advice}. If tx is a mock, use recordTransaction from aurora-outbox-relay/testing`,
+  )

@@ -1,6 +1,8 @@
 // Operators and the monitor can read an inbox in the outbox's schema regardless of how either was installed. MySQL
 // doesn't need a grant.
-import { afterAll, describe, expect, test } from 'vitest'
+import pg from 'pg'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { createInbox } from '../../../src/client/drivers/pg.js'
 import { readInbox } from '../../../src/store/list/inbox-records.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
@@ -117,4 +119,40 @@ test("no privileges are granted on an unrelated table named inbox in the outbox'
   await migrate(api.databaseAs(), within(schema))
 
   expect(await listPrivileges(schema)).toEqual([])
+})
+
+describe('a user without USAGE on the schema', () => {
+  test.each([
+    ['install the inbox', (schema: string) => inboxSql({ schema })],
+    ['upgrade the inbox', (schema: string) => inboxSql({ schema, from: 1 })],
+    ['install the outbox', (schema: string) => schemaSql({ schema })],
+  ])("can't %s using the printed script", async (_, print) => {
+    const schema = emptySchema()
+    await query(`CREATE SCHEMA ${schema}`)
+
+    await expect(runAs(owner, print(schema))).rejects.toThrow(`permission denied for schema ${schema}`)
+  })
+
+  test("can't install the inbox in public using the printed script", async () => {
+    await query('REVOKE USAGE ON SCHEMA public FROM PUBLIC')
+    onTestFinished(async () => void (await query('GRANT USAGE ON SCHEMA public TO PUBLIC')))
+
+    await expect(runAs(owner, inboxSql({ schema: 'public' }))).rejects.toThrow('permission denied for schema public')
+  })
+
+  test("can consume events after following the inbox's error", async () => {
+    const schema = emptySchema()
+    const pool = new pg.Pool({ connectionString: api.db.url(consumer) })
+    onTestFinished(() => pool.end())
+    const handle = () => createInbox({ consumer: 'stock', database: pool, schema }).handle('a', () => Promise.resolve())
+    const advice = `grant SELECT and INSERT on it and, on PostgreSQL, USAGE ON SCHEMA ${schema}`
+
+    await expect(handle()).rejects.toThrow(advice)
+    await query(inboxSql({ schema }))
+    await expect(handle()).rejects.toThrow(advice)
+
+    await query(`GRANT SELECT, INSERT ON ${schema}.inbox_events TO ${consumer}`)
+    await query(`GRANT USAGE ON SCHEMA ${schema} TO ${consumer}`)
+    expect(await handle()).toMatchObject({ handled: true })
+  })
 })

@@ -1,0 +1,113 @@
+// Runs the code in docs/guide/existing-app.md. Roles are shared by a server's databases, so this uses its own servers.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { PrismaPg } from '@prisma/adapter-pg'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { createInbox, createOutbox, sqsHandler } from '../../../src/client/drivers/prisma.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { usingDatabase } from '../../../src/db/open-database.js'
+import { systemClock as clock } from '../../../src/db/shared/system-clock.js'
+import { startPostgres } from '../../../src/local/postgres/server.js'
+import { recordTransaction, sqsEvent } from '../../../src/local/testing.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
+import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
+import { blocksBelow } from '../../support/commands/manual-steps.js'
+import { freshDatabase, type FreshDatabase } from '../../support/database/postgres.js'
+import { runExample } from '../../support/manual/run-example.js'
+import { PrismaClient } from './generated/shop/client.js'
+
+const GUIDE = 'docs/guide/existing-app.md'
+const [grants = ''] = blocksBelow(GUIDE, '## Add a migration', 'sql')
+const [writerCode = ''] = blocksBelow(GUIDE, '## Write events', 'ts')
+const [consumerCode = '', clientCode = ''] = blocksBelow(GUIDE, '## Consume events', 'ts')
+const [mockTest = ''] = blocksBelow(GUIDE, '## Test with a mocked client', 'ts')
+
+const APP_TABLES = `
+  CREATE TABLE orders (id integer PRIMARY KEY, sku text NOT NULL);
+  CREATE TABLE stock (sku text PRIMARY KEY, reserved integer NOT NULL);
+  INSERT INTO stock VALUES ('book', 0);
+  GRANT SELECT, INSERT ON orders TO shop_orders;
+  GRANT SELECT, UPDATE ON stock TO shop_stock;`
+
+async function applyMigration(database: FreshDatabase): Promise<void> {
+  const master = await database.connect('master')
+  await master.query(APP_TABLES)
+  await master.query(inboxSql({ schema: 'outbox' }) + grants)
+}
+
+async function installOutbox(database: FreshDatabase): Promise<void> {
+  const options = { schema: 'outbox', clock, deadline: deadlineAfter(clock, 60_000) }
+  await usingDatabase({ kind: 'direct', url: database.url('master') }, (master) => migrate(master, options))
+}
+
+async function connect(url: string, code = clientCode): Promise<PrismaClient> {
+  const process = { env: { DATABASE_URL: url } }
+  const prisma = (await runExample(code, { PrismaClient, PrismaPg, process })) as PrismaClient
+  onTestFinished(() => prisma.$disconnect())
+  return prisma
+}
+
+async function loadWriter(prisma: unknown) {
+  const placeOrder = await runExample(writerCode.replace('export ', 'return '), { createOutbox, prisma })
+  return placeOrder as (order: object) => Promise<void>
+}
+
+describe.each([
+  ['before', [applyMigration, installOutbox]],
+  ['after', [installOutbox, applyMigration]],
+])("if the guide's migration runs %s the outbox's", async (_, steps) => {
+  const server = await startPostgres()
+  afterAll(() => server.stop())
+  const shadow = await freshDatabase('shadow', server.url())
+  // As on Aurora, the master user isn't a superuser.
+  await shadow.query(`CREATE USER master CREATEROLE; CREATE USER shop_orders; CREATE USER shop_stock;
+    ALTER DATABASE ${shadow.name} OWNER TO master`)
+  const database = await freshDatabase('shop', server.url(), 'OWNER master')
+  for (const step of steps) {
+    await step(database)
+  }
+
+  test('restricted users can write an event and consume it once', async () => {
+    const placeOrder = await loadWriter(await connect(database.url('shop_orders')))
+    const prisma = await connect(database.url('shop_stock'))
+    const handler = (await runExample(consumerCode, { createInbox, sqsHandler, prisma })) as ReturnType<
+      typeof sqsHandler
+    >
+
+    await placeOrder({ id: 42, sku: 'book' })
+    const events = await database.query<{ eventType: string; payload: object }>(
+      'SELECT event_type AS "eventType", CAST(payload AS json) AS payload FROM outbox.events',
+    )
+    const batch = sqsEvent(events)
+
+    expect(await handler(batch)).toEqual({ batchItemFailures: [] })
+    expect(await handler(batch)).toEqual({ batchItemFailures: [] })
+    expect(await prisma.stock.findMany()).toEqual([{ sku: 'book', reserved: 1 }])
+  })
+
+  test('it also applies to a second, empty database', async () => {
+    await applyMigration(shadow)
+
+    const consumer = await shadow.connect('shop_stock')
+    expect(await consumer.query('SELECT FROM outbox.inbox_events')).toMatchObject({ rowCount: 0 })
+  })
+
+  test("the log names the setting if a handler outlasts Prisma's timeout", async () => {
+    const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
+    onTestFinished(() => log.mockRestore())
+    const prisma = await connect(database.url('shop_stock'), clientCode.replace('35_000', '200'))
+    const handler = sqsHandler(createInbox({ consumer: 'slow', database: prisma }), { OrderPlaced: () => sleep(500) })
+
+    await handler(sqsEvent([{ eventType: 'OrderPlaced', payload: {} }]))
+
+    expect(log).toHaveBeenCalledWith(expect.stringMatching(/P2028 .*transactionOptions\.timeout/))
+  })
+})
+
+test('a mocked client works only in recordTransaction, which the error names', async () => {
+  const prisma = { $transaction: vi.fn() }
+  const placeOrder = await loadWriter(prisma)
+
+  await runExample(mockTest, { expect, vi, recordTransaction, prisma, placeOrder })
+
+  await expect(placeOrder({ id: 43, sku: 'pen' })).rejects.toThrow('use recordTransaction')
+})
