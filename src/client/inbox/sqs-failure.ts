@@ -4,7 +4,7 @@ import { LOGS_WHOLE_ERRORS, formatErrorWithoutValues } from './failure-text.js'
 import { toFields } from './message-content.js'
 import { fromSqs, getAttempt, type SqsRecord } from './sqs-record.js'
 
-/** The enumerable properties of a `FailedAttempt`. */
+/** Identifies a message that failed. It contains no payload, so it's safe to log. */
 export interface FailedMessage {
   /** The SQS message ID. */
   readonly messageId: string
@@ -15,7 +15,7 @@ export interface FailedMessage {
 }
 
 // This is a class because TypeScript omits a class's getters from a spread, as JavaScript does with these fields.
-/** The properties of a `FailedAttempt` that aren't enumerable, so logging or spreading the message omits them. */
+/** The attempt number and the parsed event. Logging or spreading the message omits them. */
 declare class AttemptDetails {
   /** The attempt number, starting at 1. */
   get attempt(): number | undefined

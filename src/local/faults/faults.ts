@@ -51,11 +51,7 @@ export class Faults {
   readonly #resourceOf: (destination: string) => string
   readonly #nowMs: () => number
 
-  /**
-   * `resourceOf` resolves a destination name to its queue, topic or bus, and returns other names unchanged.
-   *
-   * @hidden
-   */
+  /** `resourceOf` maps a destination name to its queue, topic or bus, and returns other names unchanged. @hidden */
   constructor(
     resourceOf: (destination: string) => string = (name) => name,
     nowMs: () => number = () => performance.now(),
