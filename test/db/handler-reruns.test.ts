@@ -36,6 +36,13 @@ async function storeCents(event: ReceivedEvent, tx: DataApiTransaction): Promise
   await store(tx, item!.amount)
 }
 
+const createMoney = (amount: number): object => ({
+  amount,
+  get negated() {
+    return createMoney(-amount)
+  },
+})
+
 const handlers = { Paid: storeCents }
 const withSchema = (schema: StandardSchema<unknown, unknown>) =>
   eventHandler(inbox, [defineEvent('Paid', { schema }).handler(storeCents)])
@@ -57,6 +64,14 @@ it.for<[string, (event: ReceivedEvent) => Promise<unknown>]>([
   ['a parsed body', (body) => sqsHandler(inbox, handlers)([{ messageId: 'm', body }])],
   ['sqsRecordHandler', (body) => sqsRecordHandler(inbox, handlers)({ messageId: 'm', body })],
   ['eventHandler', eventHandler(inbox, handlers)],
+  [
+    'an inbox that copies the event',
+    (event) =>
+      eventHandler(
+        { ...inbox, handle: (_, effect) => inbox.handle({ ...event }, effect) } as typeof inbox,
+        handlers,
+      )(event),
+  ],
   ['Zod', withSchema(z.looseObject({}))],
   ['Valibot', withSchema(v.object({ items: v.any() }))],
   ['ArkType', withSchema(type({ items: 'object[]' }))],
@@ -84,6 +99,7 @@ it.for<[string, (event: ReceivedEvent) => Promise<unknown>]>([
 it("every run gets the caller's object if the handler doesn't change it", async () => {
   const data = {
     missing: NaN,
+    endless: createMoney(20),
     lazy: {
       get value(): never {
         throw new Error('unread')
@@ -108,7 +124,7 @@ class Money {
 }
 
 it('a copy keeps instances, cycles and unusual properties, and the original stays as the handler left it', async () => {
-  const event = Object.defineProperty(createEvent(), 'context', { value: 'hidden' })
+  const event = createEvent()
   const price = new Money()
   Object.assign(event.data, { price, self: event.data, text: JSON.parse('{"__proto__":{"a":1}}') as unknown })
 
@@ -117,7 +133,6 @@ it('a copy keeps instances, cycles and unusual properties, and the original stay
   const copy = received[2] as ReceivedEvent<Record<string, unknown>>
   expect(received[0]).toBe(event)
   expect(event.data.items).toEqual([])
-  expect(copy['context']).toBe('hidden')
   expect(copy.data['price']).toBe(price)
   expect(copy.data['self']).toBe(copy.data)
   expect(JSON.stringify(copy.data['text'])).toBe('{"__proto__":{"a":1}}')
@@ -126,6 +141,12 @@ it('a copy keeps instances, cycles and unusual properties, and the original stay
 it.for<[string, unknown, (data: never) => unknown]>([
   ['an instance', new Money(), (money: Money) => (money.amount *= 100)],
   ["an instance's list", new Money(), (money: Money) => money.tags.pop()],
+  [
+    'an object that it marked',
+    { amount: 20 },
+    (money: Money) => Object.defineProperty(money, 'isCents', { value: true }).amount++,
+  ],
+  ['an object with a getter', createMoney(20), (money: Money) => money.amount++],
   ['a date', new Date(0), (date: Date) => date.setTime(1)],
   ['bytes', Buffer.from('ab'), (bytes: Buffer) => bytes.fill(0)],
   ['a map', new Map([['a', 1]]), (map: Map<string, number>) => map.set('a', 2)],

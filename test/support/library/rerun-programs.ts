@@ -49,7 +49,13 @@ export interface Program {
 }
 
 const saves: { name: string; engine?: Program['engine']; statements: string[] }[] = [
-  { name: 'a commented insert', engine: 'postgres', statements: [`/* save */ ${SAVE} RETURNING id AS cart_id`] },
+  {
+    name: 'an insert with a comment and a list',
+    engine: 'postgres',
+    statements: [
+      `/* save */ INSERT INTO carts (name) VALUES (ARRAY(SELECT jsonb_array_elements_text('[1]'))) RETURNING id AS cart_id`,
+    ],
+  },
   { name: 'an upsert', engine: 'postgres', statements: [UPSERT] },
   { name: 'an insert', engine: 'mysql', statements: [SAVE, 'SELECT LAST_INSERT_ID() AS id'] },
   { name: 'an upsert', engine: 'mysql', statements: [`${SAVE} ON DUPLICATE KEY UPDATE updated_at = now(6)`] },
