@@ -87,6 +87,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
   const stop = terminal.stopSignal({ detached: options.detach === true })
   const { startLocalStack } = await import('../../local/index.js')
   const { createActivityReporter } = await import('../output/local-activity.js')
+  const { watchUnroutedEvents } = await import('../output/local-unrouted.js')
 
   const print = (line: string) => terminal.err(`${printableJson(line)}\n`)
   const { log, exchange } =
@@ -117,6 +118,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
     return interruptExitCode
   }
 
+  const stopWatching = options.json === true ? undefined : watchUnroutedEvents(stack.description, print)
   try {
     const { description } = stack
     if (stop.aborted) {
@@ -143,6 +145,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
     await waitForAbort(stop)
     return exitCode.ok
   } finally {
+    await stopWatching?.()
     await stack.stop()
   }
 }
