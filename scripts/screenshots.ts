@@ -10,7 +10,8 @@ await mkdir(folder, { recursive: true })
 await build()
 const [incident, browser] = await Promise.all([startIncident({ delivered: 6000 }), startBrowser()])
 try {
-  const page = await browser.newPage({ viewport: { width: 1200, height: 780 }, deviceScaleFactor: 1.25 })
+  const viewport = { width: 1200, height: 780 }
+  const page = await browser.newPage({ viewport, deviceScaleFactor: 1.25 })
   const consoleUrl = `${incident.stack.description.endpoint}/_local/console/`
   const show = async (hash: string, text: string) => {
     await page.goto(consoleUrl + hash)
@@ -19,7 +20,13 @@ try {
   const save = (name: string) => page.screenshot({ path: `${folder}${name}.png` })
 
   await show('#/', 'Destinations')
-  await save('now')
+  // End the image below the row of totals, regardless of the cards' height.
+  const totals = await page.locator('.numbers').boundingBox()
+  if (totals === null) {
+    throw new Error('the overview has no totals')
+  }
+  const clip = { x: 0, y: 0, width: viewport.width, height: totals.y + totals.height + 12 }
+  await page.screenshot({ path: `${folder}now.png`, fullPage: true, clip })
 
   await show(`#/events?status=failed&aggregate=${refusedOrder}`, 'InvalidMessageContents')
   await page.getByRole('rowheader').getByRole('link').first().click()
