@@ -252,7 +252,7 @@ describe('synthesis', () => {
     const routes = [{ eventType: 'Order*', to: ['bus'] }]
     const message =
       'there is no catch-all route ("*"), so events that do not match a route or specify a destination wait in the outbox. ' +
-      'For example, add { "eventType": "*", "to": "bus" } as the last route [ack: aurora-outbox-relay:noRouteForOtherEvents]'
+      'For example, add { "eventType": "*", "to": "bus" } as the last route. If events are already waiting, deploy their consumers first [ack: aurora-outbox-relay:noRouteForOtherEvents]'
     expect(getWarnings(exampleStack({ routes }))).toContain(message)
 
     const stack = otherStack()
