@@ -1,16 +1,19 @@
 // Measures `status` and `replay --missed-by` for a gap at the start of a million deliveries, which is the worst case.
-// Fails if a statement reads more than 30% as many rows as the history has.
+// Fails if a statement reads more than 30% as many rows as the history has, or if `show` reads 100 rows.
 import { randomUUID } from 'node:crypto'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { createSerializer } from '../../src/db/shared/transaction.js'
 import { executeInBatches } from '../../src/operations/actions/batches.js'
+import { readRepairLimits } from '../../src/operations/actions/repair-limits.js'
 import { readDeliveryState } from '../../src/operations/diagnostics/delivery-state.js'
+import { resolveEngine } from '../../src/store/engine.js'
+import { readEventDetails } from '../../src/store/list/event-history.js'
 import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import type { TestConnection } from '../../test/support/database/connection.js'
 import { installEmptyInbox } from '../../test/support/database/pruning.js'
 import { countReadsOf, startCountedDatabase } from '../support/counted-database.js'
-import { addHandledEvents, measureMs } from '../support/handled-events.js'
+import { addHandledEvents, measureMs, START_MS } from '../support/handled-events.js'
 import { DESTINATION, engineTitles } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
@@ -33,7 +36,7 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
 
   const { database, reads } = countReadsPerStatement(engine, connection)
   const title = engineTitles[engine]
-  const results: Result[] = []
+  const results: Result[] = [await measureShow(engine, connection)]
   for (const misses of [10, context.size(10_000)]) {
     await loseFirstEvents(connection, misses)
     const statusMs = await measureMs(() => readDeliveryState(database, 'outbox'))
@@ -52,7 +55,43 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
     target: { atMost: 0.3 },
     isGuarantee: historyEvents >= HISTORY_EVENTS,
   })
-  return results
+  return [...results, await measureEarlySearch(engine, connection)]
+}
+
+/** Measures `show` for a missed event while the queue is empty. */
+async function measureShow(engine: EngineName, connection: TestConnection): Promise<Result> {
+  const { executor, query } = connection
+  await loseFirstEvents(connection, 10)
+  const [event] = await query<{ id: string }>('SELECT id FROM outbox.events LIMIT 1')
+  const show = () => readEventDetails(executor, 'outbox', event!.id)
+  const details = await show()
+  if (details?.unrecorded?.[0]?.reason !== 'missed') {
+    throw new Error('show did not report the missed event')
+  }
+
+  // MySQL's counters also include its catalog and the rows of the counters themselves.
+  const { migration } = await resolveEngine(executor)
+  const overhead = await countReadsOf(engine, query, () => executor.execute(migration.tables('outbox')))
+  const value = (await countReadsOf(engine, query, show)) - overhead
+
+  const measure = `${engineTitles[engine]}, rows read by show`
+  return {
+    measure,
+    unit: 'rows',
+    value,
+    baseline: { name: 'limit', value: 99 },
+    target: { atMost: 1 },
+    isGuarantee: true,
+  }
+}
+
+/** Moves the whole history into the consumer's grace period. */
+async function measureEarlySearch(engine: EngineName, { executor, query }: TestConnection): Promise<Result> {
+  const consumers = [{ name: 'stock', types: [{ eventType: 'OrderPlaced', sinceMs: START_MS + 3_600_000 }] }]
+  await writeConsumerDeclaration(executor, 'outbox', { installation: null, afterSeconds: 3600, consumers, removed: [] })
+
+  const value = await countReadsOf(engine, query, () => readRepairLimits(executor, 'outbox', { missedBy: 'stock' }))
+  return { measure: `${engineTitles[engine]}, rows read by the search for early events`, unit: 'rows', value }
 }
 
 function countReadsPerStatement(

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -123,4 +124,38 @@ test('a replay without a destination filter reports that it resends events to a 
   )
 
   expect(report).toMatchObject({ result: { events: 1 }, shared: ['bus'] })
+})
+
+test.each([
+  { name: "the guide's key", firstHasKey: true, replayHasKey: true, copies: 1 },
+  { name: 'no key', firstHasKey: false, replayHasKey: false, copies: 2 },
+  { name: 'a key only in the replay', firstHasKey: false, replayHasKey: true, copies: 2 },
+])('after --again, two consumers with $name have written $copies of each event', async (row) => {
+  const [example = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '## Handlers that write events', 'ts')
+  const template = /idempotencyKey = `(.*)`/.exec(example)![1]!
+  const id = randomUUID()
+
+  async function invoice(consumer: string, hasKey: boolean, event: { id: string; replayid?: string }): Promise<void> {
+    const events = ['book', 'pen'].map((item) => {
+      const key = template.replace('billing', consumer).replace('${event.id}', id).replace('${item.id}', item)
+      const idempotencyKey = hasKey ? key : undefined
+      return { eventType: 'ItemInvoiced', aggregateId: id, orderingKey: consumer + item, payload: {}, idempotencyKey }
+    })
+    const result = await (pool instanceof pg.Pool
+      ? onPg.createInbox({ consumer, database: pool }).handle(event, (tx) => onPg.createOutbox().write(tx, events))
+      : onMysql
+          .createInbox({ consumer, database: pool })
+          .handle(event, (tx) => onMysql.createOutbox().write(tx, events)))
+    expect(result.handled).toBe(true)
+  }
+
+  for (const consumer of ['billing', 'partner']) {
+    await invoice(consumer, row.firstHasKey, { id })
+    await invoice(consumer, row.replayHasKey, { id, replayid: randomUUID() })
+  }
+
+  const counts = await rig.query(
+    `SELECT COUNT(*) AS n FROM outbox.events WHERE aggregate_id = '${id}' GROUP BY ordering_key`,
+  )
+  expect(counts.map(({ n }) => Number(n))).toEqual(Array(4).fill(row.copies))
 })

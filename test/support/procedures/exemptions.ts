@@ -44,10 +44,6 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     test: 'test/db/queue/lost-events.test.ts',
     commands: ['outbox doctor --repair --reason "..."'],
   },
-  'reference/runbook.md#An event type has no route': {
-    reason: 'Its command only silences an alarm.',
-    commands: ['outbox acknowledge --destination ""'],
-  },
   'reference/runbook.md#Dead letters': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: [

@@ -59,6 +59,22 @@ export const changeRows: readonly Row[] = [
     },
   },
   {
+    title: 'a route is added for events that are already waiting',
+    section: 'reference/runbook.md#An event type has no route',
+    async cause(shop) {
+      await addSubscriber(shop, 'warehouse', 'ordered', IDLE)
+      shop.traffic = [...shop.traffic, { type: 'ParcelSent', key: 'parcel-1' }]
+
+      return {
+        prose: [
+          [/deploy the consumers/, () => deploySubscriber(shop, 'warehouse', { ParcelSent: 'apply' })],
+          [/add a route/, () => shop.deploy({}, { ParcelSent: ['ordered'] })],
+        ],
+        intended: (event) => (event.type === 'ParcelSent' ? ['mail', 'warehouse'] : limitToTypes('warehouse')(event)),
+      }
+    },
+  },
+  {
     title: 'an event type with its own route and scheduled events is renamed',
     section: `${GUIDE}#Rename an event type`,
     async cause(shop) {

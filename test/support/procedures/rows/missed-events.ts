@@ -112,7 +112,7 @@ export const missedEventsRows: readonly Row[] = [
       await shop.work()
 
       // Follow "Missed events" up to the dry run. The paused archive has a backlog, so "Skipped events" also applies.
-      await shop.targets.addRule('search', 'bus')
+      await shop.targets.setEvents('search', ['OrderPlaced'])
       await addDestination()
       await shop.work()
       const commands = parseSectionCommands(readSections().get(`${runbook}#Missed events`)!)
