@@ -147,6 +147,7 @@ it.for<[string, unknown, (data: never) => unknown]>([
     (money: Money) => Object.defineProperty(money, 'isCents', { value: true }).amount++,
   ],
   ['an object with a getter', createMoney(20), (money: Money) => money.amount++],
+  ['a getter into a value', createMoney(20), (money: Money) => Object.defineProperty(money, 'negated', { value: -20 })],
   ['a date', new Date(0), (date: Date) => date.setTime(1)],
   ['bytes', Buffer.from('ab'), (bytes: Buffer) => bytes.fill(0)],
   ['a map', new Map([['a', 1]]), (map: Map<string, number>) => map.set('a', 2)],
