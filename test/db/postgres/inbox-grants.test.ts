@@ -135,7 +135,9 @@ describe('a user without USAGE on the schema', () => {
 
   test("can't install the inbox in public using the printed script", async () => {
     await query('REVOKE USAGE ON SCHEMA public FROM PUBLIC')
-    onTestFinished(async () => void (await query('GRANT USAGE ON SCHEMA public TO PUBLIC')))
+    onTestFinished(async () => {
+      await query('GRANT USAGE ON SCHEMA public TO PUBLIC')
+    })
 
     await expect(runAs(owner, inboxSql({ schema: 'public' }))).rejects.toThrow('permission denied for schema public')
   })
