@@ -4,7 +4,7 @@ import { usingDatabase } from '../../db/open-database.js'
 import type { LocalStackDescription } from '../../local/stack.js'
 import { readDeliveryState } from '../../operations/diagnostics/delivery-state.js'
 import { diagnose } from '../../operations/diagnostics/diagnose.js'
-import { describeDiagnostic } from '../../operations/format/diagnostic-text.js'
+import { describeDiagnostic, type DiagnosticText } from '../../operations/format/diagnostic-text.js'
 import { createOutboxStore } from '../../store/relay/outbox-store.js'
 
 const CHECK_INTERVAL_MS = 2_000
@@ -19,25 +19,21 @@ const QUERY_TIMEOUT_MS = 3_000
  */
 export function watchUnroutedEvents(stack: LocalStackDescription, print: (line: string) => void): () => Promise<void> {
   const stop = new AbortController()
-  const reportedProblems = new Set<string>()
-
-  async function check(): Promise<void> {
-    // Bypass the Data API so that the check doesn't affect call counts or use up injected faults.
-    const options = { kind: 'direct', url: stack.databaseUrl, defaultDeadlineMs: QUERY_TIMEOUT_MS } as const
-    for (const problem of await usingDatabase(options, (database) => readProblems(database, stack.schema))) {
-      if (!reportedProblems.has(problem)) {
-        reportedProblems.add(problem)
-        print(problem)
-      }
-    }
-  }
+  const reportedTitles = new Set<string>()
+  // Bypass the Data API so that the check doesn't affect call counts or use up injected faults.
+  const options = { kind: 'direct', url: stack.databaseUrl, defaultDeadlineMs: QUERY_TIMEOUT_MS } as const
 
   async function watch(): Promise<void> {
     let isLastCheck = false
     while (!isLastCheck) {
       isLastCheck = await sleep(CHECK_INTERVAL_MS, false, { signal: stop.signal }).catch(() => true)
+
       // Ignore failures because a test can stop the database or drop the schema.
-      await check().catch(() => undefined)
+      const problems = await usingDatabase(options, (database) => readProblems(database, stack.schema)).catch(() => [])
+      for (const { title } of problems.filter((problem) => !reportedTitles.has(problem.title))) {
+        reportedTitles.add(title)
+        print(`outbox: ${title}. Check the spelling, or add it to your --config file and restart`)
+      }
     }
   }
 
@@ -48,20 +44,18 @@ export function watchUnroutedEvents(stack: LocalStackDescription, print: (line: 
   }
 }
 
-async function readProblems(database: SqlDatabase, schema: string): Promise<readonly string[]> {
+async function readProblems(database: SqlDatabase, schema: string): Promise<readonly DiagnosticText[]> {
   const backlogs = await createOutboxStore(database, { schema }).backlog()
   if (!backlogs.some(({ configured, due }) => !configured && due > 0)) {
     return []
   }
 
   const state = await readDeliveryState(database, schema)
-  const explanations = diagnose(state).flatMap((diagnostic) => {
+  const { nowMs } = state
+  return diagnose(state).flatMap((diagnostic) => {
     if (diagnostic.cause === 'no-route') {
-      return diagnostic.eventTypes.map((type) => describeDiagnostic({ ...diagnostic, eventTypes: [type] }, state.nowMs))
+      return diagnostic.eventTypes.map((type) => describeDiagnostic({ ...diagnostic, eventTypes: [type] }, nowMs))
     }
-    return diagnostic.cause === 'destination-not-configured' ? [describeDiagnostic(diagnostic, state.nowMs)] : []
+    return diagnostic.cause === 'destination-not-configured' ? [describeDiagnostic(diagnostic, nowMs)] : []
   })
-  return explanations.map(
-    ({ title }) => `outbox: ${title}. Check the spelling, or add it to your --config file and restart`,
-  )
 }
