@@ -12,8 +12,9 @@ export function parseRecordedTarget(recorded: string | null): {
   return target === undefined || renamedTo === undefined ? { target: recorded } : { target, renamedTo }
 }
 
-interface RecordedDestination {
+export interface RecordedDestination {
   readonly name: string
+  /** False if the current deployment does not have this destination. */
   readonly configured: boolean
   readonly target: string | null
 }

@@ -1,23 +1,17 @@
 import { ConfigurationError } from '../../core/model/errors.js'
+import type { RecordedDestination } from '../../core/model/former-name.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { resolveEngine } from '../engine.js'
 import type { PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../paging/large-results.js'
 import { boolean, integerOrNull, text, textOrNull } from '../shared/row.js'
 
-export interface KnownDestination {
-  readonly name: string
-  /** False if the current deployment does not have this destination. */
-  readonly configured: boolean
-  readonly target: string | null
-}
-
 /** Lists current and former destinations. A name that only appears in events is not included. */
 export async function readDestinations(
   executor: SqlExecutor,
   schema: string,
   options?: SqlCallOptions,
-): Promise<readonly KnownDestination[]> {
+): Promise<readonly RecordedDestination[]> {
   const { quoted } = await resolveEngine(executor, options)
   const sql = `SELECT d.name, d.configured, d.target
     FROM ${quoted(schema)}.destinations d

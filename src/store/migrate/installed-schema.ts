@@ -1,4 +1,4 @@
-import type { SqlExecutor } from '../../core/ports/index.js'
+import type { OutboxMeta, SqlExecutor } from '../../core/ports/index.js'
 import { readHighestSeq } from '../paging/keyset-pages.js'
 import type { Engine } from '../shared/engine-port.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
@@ -84,10 +84,7 @@ export async function readRecordedFiles(
   }))
 }
 
-export interface InstalledMeta {
-  readonly schemaVersion: number
-  readonly minRelayVersion: string
-  readonly installation: string | null
+export interface InstalledMeta extends OutboxMeta {
   readonly sharedRoles: boolean
 }
 

@@ -9,14 +9,15 @@ import {
 } from '@aws-sdk/client-secrets-manager'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startEndpoint, type Endpoint } from '../../../src/local/endpoint/endpoint.js'
-import { createSecretsManager, type RotationEvent } from '../../../src/local/secrets/secrets-manager.js'
+import { createSecretsManager } from '../../../src/local/secrets/secrets-manager.js'
+import type { RotationStep } from '../../../src/secrets/rotation.js'
 import { sdkOptions } from '../../support/local-stack/local-services.js'
 
 let endpoint: Endpoint
 let client: SecretsManagerClient
-const steps: RotationEvent[] = []
+const steps: RotationStep[] = []
 const lines: string[] = []
-let rotate: (event: RotationEvent) => Promise<void> = () => Promise.resolve()
+let rotate: (event: RotationStep) => Promise<void> = () => Promise.resolve()
 const secrets = createSecretsManager({
   rotate: (event) => {
     steps.push(event)
