@@ -1,3 +1,4 @@
+import { parseJsonObject } from '../../core/model/json.js'
 import type { Exchange } from '../../local/stack.js'
 import { parseEntries } from '../../local/protocol/entries.js'
 import { printable } from '../../operations/format/escape.js'
@@ -57,7 +58,7 @@ export function createActivityReporter(
 /** Shortens a function's warnings and errors, and drops its other JSON lines. Plain text passes through. */
 function summarizeLogLine(line: string): string | undefined {
   const [, name = '', json = ''] = /^(\S+) (\{.*\})$/.exec(line) ?? []
-  const entry = tryParseJson(json)
+  const entry = parseJsonObject(json)
   if (entry === undefined) {
     return line
   }
@@ -91,12 +92,4 @@ function parseEventType(message: string, service: string): string {
     return message.slice(0, message.indexOf(' '))
   }
   return (message.startsWith('{"specversion"') ? /"type":"([^"]+)"/.exec(message)?.[1] : undefined) ?? 'a message'
-}
-
-function tryParseJson(json: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    return JSON.parse(json) as Readonly<Record<string, unknown>>
-  } catch {
-    return undefined
-  }
 }

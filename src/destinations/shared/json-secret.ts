@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { parseJsonObject } from '../../core/model/json.js'
 import { quoteOrRedactName } from './credentials.js'
 import { SecretError, type Warn } from './secret-reader.js'
 
@@ -16,7 +17,7 @@ export function parseJsonSecret<Schema extends z.ZodObject>(
   const knownNames = Object.keys(schema.shape)
   const allowedList = knownNames.map((name) => `"${name}"`).join(', ')
 
-  const value = parseObject(text)
+  const value = parseJsonObject(text.trim())
   if (value === undefined) {
     throw new SecretError('SecretInvalid', `the secret must be a JSON object. Allowed properties: ${allowedList}`)
   }
@@ -35,13 +36,4 @@ export function parseJsonSecret<Schema extends z.ZodObject>(
   const [issue] = result.error.issues
   const expected = issue?.path[0] === 'headers' ? 'an object with a string for each header' : 'a non-empty string'
   throw new SecretError('SecretInvalid', `"${String(issue?.path[0])}" in the secret must be ${expected}`)
-}
-
-function parseObject(text: string): object | undefined {
-  try {
-    const value: unknown = JSON.parse(text.trim())
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : undefined
-  } catch {
-    return undefined
-  }
 }

@@ -1,8 +1,8 @@
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { HeaderMapping, HeaderSource } from '../../core/model/header-source.js'
+import { parseJsonObject } from '../../core/model/json.js'
 import { MAPPED_HEADER } from '../../core/model/stored-texts.js'
 import type { EncodingFailure } from './message-text.js'
-import { parseObject } from './cloud-event-headers.js'
 import { formatRfc3339 } from './cloud-event.js'
 
 /** A header and its value. The value is null if the event's header is JSON's `null`. */
@@ -123,7 +123,8 @@ function readColumn(event: OutboundEvent, column: Extract<HeaderSource, { column
 function parseHeaders(json: string | null): ReadonlyMap<string, string | object | null> {
   // Quote numbers first because JSON.parse would round integers above 2^53.
   const quotedJson = json?.replace(STRING_OR_NUMBER, (token) => (token.startsWith('"') ? token : `"${token}"`))
-  const entries = Object.entries(parseObject(quotedJson ?? '{}') ?? {}) as [string, string | boolean | object | null][]
+  const headers = parseJsonObject(quotedJson ?? '{}') ?? {}
+  const entries = Object.entries(headers) as [string, string | boolean | object | null][]
   return new Map(entries.map(([name, value]) => [name, typeof value === 'boolean' ? String(value) : value]))
 }
 

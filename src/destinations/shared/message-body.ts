@@ -1,8 +1,9 @@
 import type { OutboundEvent } from '../../core/model/event.js'
+import { parseJsonObject } from '../../core/model/json.js'
 import type { Publisher } from '../../core/ports/index.js'
 import type { BodyOptions } from './body-options.js'
 import { type ByteLimit, toRequestLimits } from './byte-limit.js'
-import { parseObject, type ReducedHeaders } from './cloud-event-headers.js'
+import type { ReducedHeaders } from './cloud-event-headers.js'
 import { encodeVerbatimCloudEvent } from './cloud-event.js'
 import type { EncodingFailure } from './message-text.js'
 
@@ -45,7 +46,7 @@ export function toBodyLimits(maxEntries: number, limit: ByteLimit, { format }: B
  * Decodes `{"base64": "..."}`. Line breaks are allowed because the PostgreSQL and MySQL base64 functions insert them.
  */
 function decodeBinary(payload: string): Buffer | EncodingFailure {
-  const { base64, ...otherProperties }: { readonly base64?: unknown } = parseObject(payload) ?? {}
+  const { base64, ...otherProperties }: { readonly base64?: unknown } = parseJsonObject(payload) ?? {}
   if (typeof base64 !== 'string' || Object.keys(otherProperties).length > 0) {
     return createBinaryFailure(
       'the binary format requires a payload of the form {"base64": "..."} with no other properties',

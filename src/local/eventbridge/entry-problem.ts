@@ -1,3 +1,4 @@
+import { tryParseJson } from '../../core/model/json.js'
 import { isObject, text } from '../protocol/service-call.js'
 
 /** The `PutEvents` size limit. AWS documents it as "1 MB", so use the stricter, decimal interpretation. */
@@ -71,10 +72,8 @@ export function countEntryBytes(entry: Readonly<Record<string, unknown>>): numbe
 }
 
 function findDetailProblem(detail: string): string | undefined {
-  let parsed: unknown
-  try {
-    parsed = JSON.parse(detail)
-  } catch {
+  const parsed = tryParseJson(detail)
+  if (parsed === undefined) {
     return 'Detail is malformed.'
   }
 

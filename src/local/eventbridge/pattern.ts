@@ -1,3 +1,4 @@
+import { tryParseJson } from '../../core/model/json.js'
 import { isObject } from '../protocol/service-call.js'
 import { type Matcher, compileMatcher } from './matchers.js'
 import { PatternError } from './errors.js'
@@ -12,10 +13,8 @@ import { PatternError } from './errors.js'
  * matches({ 'detail-type': 'OrderCreated' }) // true
  */
 export function compilePattern(pattern: string): (event: unknown) => boolean {
-  let parsed: unknown
-  try {
-    parsed = JSON.parse(pattern)
-  } catch {
+  const parsed = tryParseJson(pattern)
+  if (parsed === undefined) {
     throw new PatternError('the event pattern is not JSON')
   }
 

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { parseJsonObject } from '../../core/model/json.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 
 export const SERVICES = ['sqs', 'sns', 'events', 'rds-data', 'secretsmanager', 'sts', 'lambda', 'scheduler'] as const
@@ -69,12 +70,7 @@ export function identify(request: ServiceRequest): ServiceCall | undefined {
 
 /** The JSON object in a request's body; undefined if there is none. */
 export function parseJsonBody(request: ServiceRequest): Record<string, unknown> | undefined {
-  try {
-    const body: unknown = JSON.parse(request.body.toString('utf8'))
-    return isObject(body) ? body : undefined
-  } catch {
-    return undefined
-  }
+  return parseJsonObject(request.body.toString('utf8'))
 }
 
 export function parseFormBody(request: ServiceRequest): URLSearchParams {
