@@ -59,7 +59,7 @@ function describeCoverage(consumer: DeclaredConsumer): string {
   })
   return (
     `this replay covers only the declared types of ${JSON.stringify(consumer.name)}: ${groups.join('; ')}. ` +
-    'The alarm clears without other types or earlier events. The replay repeats any work that the consumer did ' +
+    'The alarm clears even if other types or earlier events are still missing. The replay repeats any work that the consumer did ' +
     'under another inbox name or event ID (docs/reference/runbook.md#limits-of-the-repair)'
   )
 }
