@@ -1,9 +1,9 @@
 // `Template.fromStack` throws if a template has a circular dependency.
-import { NestedStack, Stack } from 'aws-cdk-lib'
+import { Fn, NestedStack, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { InterfaceVpcEndpointAwsService, Peer, Port, SecurityGroup } from 'aws-cdk-lib/aws-ec2'
 import { Cluster, ContainerImage, FargateService, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs'
-import { DatabaseProxy, ProxyTarget } from 'aws-cdk-lib/aws-rds'
+import { CfnDBProxy, DatabaseProxy, ProxyTarget } from 'aws-cdk-lib/aws-rds'
 import { Trigger } from 'aws-cdk-lib/triggers'
 import type { Construct } from 'constructs'
 import { describe, expect, it } from 'vitest'
@@ -75,6 +75,22 @@ describe.each<[string, (app: ExistingApp) => Construct, string]>([
     Template.fromStack(stack)
     expect(stack.dependencies.map(({ stackName }) => stackName)).toEqual(['shop'])
   })
+})
+
+it("an app synthesizes if a proxy's security groups are a condition", () => {
+  const app = createExistingApp()
+  addUser(app)
+  new CfnDBProxy(app.stack, 'Proxy', {
+    dbProxyName: 'other',
+    engineFamily: 'POSTGRESQL',
+    roleArn: 'arn:aws:iam::123456789012:role/proxy',
+    vpcSubnetIds: ['subnet-1', 'subnet-2'],
+    vpcSecurityGroupIds: Fn.conditionIf('IsProduction', ['sg-1'], ['sg-2']) as never,
+  })
+
+  expect(readDependencies(app.stack, 'Custom::DataApiLogin').ids).toContainEqual(
+    expect.stringMatching(/^ClusterWriter/),
+  )
 })
 
 it('the migration waits for every rule that its connection might use', () => {
