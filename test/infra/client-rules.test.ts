@@ -77,20 +77,24 @@ describe.each<[string, (app: ExistingApp) => Construct, string]>([
   })
 })
 
-it("an app synthesizes if a proxy's security groups are a condition", () => {
+it.for([
+  { form: 'list', expectedRules: ['proxy'] },
+  { form: 'condition', expectedRules: [] },
+])("a CfnDBProxy's security groups can be a $form", ({ form, expectedRules }) => {
   const app = createExistingApp()
+  const group = new SecurityGroup(app.stack, 'Group', { vpc: app.vpc })
+  app.cluster.connections.allowDefaultPortFrom(group, 'proxy')
   addUser(app)
   new CfnDBProxy(app.stack, 'Proxy', {
     dbProxyName: 'other',
     engineFamily: 'POSTGRESQL',
     roleArn: 'arn:aws:iam::123456789012:role/proxy',
     vpcSubnetIds: ['subnet-1', 'subnet-2'],
-    vpcSecurityGroupIds: Fn.conditionIf('IsProduction', ['sg-1'], ['sg-2']) as never,
+    vpcSecurityGroupIds:
+      form === 'list' ? [group.securityGroupId] : (Fn.conditionIf('IsProduction', ['sg-1'], ['sg-2']) as never),
   })
 
-  expect(readDependencies(app.stack, 'Custom::DataApiLogin').ids).toContainEqual(
-    expect.stringMatching(/^ClusterWriter/),
-  )
+  expect(readDependencies(app.stack, 'Custom::DataApiLogin').ruleDescriptions).toEqual(expectedRules)
 })
 
 it('the migration waits for every rule that its connection might use', () => {
