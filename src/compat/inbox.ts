@@ -1,4 +1,5 @@
 // The deprecated entry point aurora-outbox-relay/inbox.
+import type { Handled } from '../client/inbox/inbox.js'
 import { ConfigurationError, InvalidEventError } from '../core/model/errors.js'
 import type { SqlExecutor, SqlStatement } from '../core/ports/index.js'
 import { hasTransactionId, type DataApiTransaction } from '../db/data-api/transaction.js'
@@ -8,6 +9,7 @@ import type { DataApiDatabase } from './client/database.js'
 import { relationExists, toCurrentSchema, LEGACY_DEFAULT_SCHEMA } from './client/schema.js'
 
 export * from './client/exports.js'
+export type { Handled }
 
 const MAX_ID_BYTES = 1_024
 
@@ -16,15 +18,6 @@ export interface InboxTransaction extends Pick<SqlExecutor, 'execute'> {
   /** The ID that `BeginTransaction` returned. */
   readonly transactionId: string
 }
-
-/** The result of handling an event. For a duplicate, `handled` is false and the effect doesn't run. */
-export type Handled<Value> =
-  | {
-      readonly handled: true
-      /** The effect's return value. */
-      readonly value: Value
-    }
-  | { readonly handled: false }
 
 /** The options of `createInbox`. */
 export interface InboxOptions {

@@ -66,11 +66,7 @@ it.for<[string, (event: ReceivedEvent) => Promise<unknown>]>([
   ['eventHandler', eventHandler(inbox, handlers)],
   [
     'an inbox that copies the event',
-    (event) =>
-      eventHandler(
-        { ...inbox, handle: (_, effect) => inbox.handle({ ...event }, effect) } as typeof inbox,
-        handlers,
-      )(event),
+    (event) => eventHandler({ ...inbox, handle: (_, effect) => inbox.handle({ ...event }, effect) }, handlers)(event),
   ],
   ['Zod', withSchema(z.looseObject({}))],
   ['Valibot', withSchema(v.object({ items: v.any() }))],

@@ -11,7 +11,7 @@ import { configure } from '../../../src/store/routing/configure.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { readFunctions, readInboxMigrations, readMigrations } from '../../../src/store/schema-files.js'
+import { allFiles, readInboxMigrations, readSchemaDefinition } from '../../../src/store/schema-files.js'
 import { cannotInstall } from '../../../src/store/mysql/privileges.js'
 import { migrationContext } from '../../support/database/migrator-rig.js'
 import { mysqlConnection } from '../../support/database/mysql-connection.js'
@@ -23,7 +23,7 @@ const api = await startMysqlDataApi(schemas)
 const { database: name } = api
 const database = api.databaseAs()
 const buildOptions = (schema: string) => ({ schema, clock: systemClock, deadline: deadlineAfter(systemClock, 110_000) })
-const files = [...readMigrations('mysql'), ...readFunctions('mysql')]
+const files = allFiles(readSchemaDefinition('mysql'))
 
 describe('a migration', () => {
   it('completes after being interrupted repeatedly at different statements', async () => {

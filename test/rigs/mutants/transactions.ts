@@ -31,7 +31,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     name: 'record-a-changed-event-id',
     breaks: 'a rerun records the ID that its handler assigned, so a duplicate is processed again',
     file: 'src/client/inbox/inbox.ts',
-    find: 'copyEventKey(event)',
+    find: 'parseRecordKey(event)',
     replace: 'event',
     killers: [{ file: 'test/db/handler-reruns.test.ts', test: 'every run gets the event as it arrived' }],
   },
