@@ -144,6 +144,11 @@ it.for<[string, unknown, (data: never) => unknown]>([
   ],
   ['an object with a getter', createMoney(20), (money: Money) => money.amount++],
   ['a getter into a value', createMoney(20), (money: Money) => Object.defineProperty(money, 'negated', { value: -20 })],
+  [
+    'a hidden property into a visible one',
+    Object.defineProperty({}, 'amount', { value: 20, configurable: true }),
+    (money: Money) => Object.defineProperty(money, 'amount', { enumerable: true }),
+  ],
   ['a date', new Date(0), (date: Date) => date.setTime(1)],
   ['bytes', Buffer.from('ab'), (bytes: Buffer) => bytes.fill(0)],
   ['a map', new Map([['a', 1]]), (map: Map<string, number>) => map.set('a', 2)],
