@@ -1,5 +1,6 @@
 // Runs the code in docs/guide/existing-app.md. Roles are shared by a server's databases, so this uses its own servers.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { PrismaPg } from '@prisma/adapter-pg'
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createInbox, createOutbox, sqsHandler } from '../../../src/client/drivers/prisma.js'
@@ -15,7 +16,7 @@ import { freshDatabase, type FreshDatabase } from '../../support/database/postgr
 import { runExample } from '../../support/manual/run-example.js'
 import { PrismaClient } from './generated/shop/client.js'
 
-const GUIDE = 'docs/guide/existing-app.md'
+const GUIDE = fileURLToPath(new URL('../../../docs/guide/existing-app.md', import.meta.url))
 const [grants = ''] = blocksBelow(GUIDE, '## Add a migration', 'sql')
 const [writerCode = ''] = blocksBelow(GUIDE, '## Write events', 'ts')
 const [consumerCode = '', clientCode = ''] = blocksBelow(GUIDE, '## Consume events', 'ts')
