@@ -136,7 +136,7 @@ test('doctor and the migrator accept an installed function whose comments differ
 
 test.each([
   ['a commented-out statement', '-- '],
-  ['code that follows a carriage return in a comment', '-- A comment.\rRETURN NULL;\n  '],
+  ['code that follows a carriage return in a comment', '-- A comment.\rRETURN NULL;\n    '],
 ])('doctor reports %s, and the migrator restores the function', async (_, prefix) => {
   const schema = await install()
 
