@@ -134,7 +134,33 @@ it('a copy keeps instances, cycles and unusual properties, and the original stay
   expect(JSON.stringify(copy.data['text'])).toBe('{"__proto__":{"a":1}}')
 })
 
+class Prices extends Array<number> {
+  readonly #currency = 'EUR'
+
+  get currency(): string {
+    return this.#currency
+  }
+}
+
+it.for<[string, unknown]>([
+  ['a subclass', Prices.of(20)],
+  ['named properties', /(?<id>\d+)/.exec('order-42')],
+  ['a symbol', Object.assign([20], { [Symbol('currency')]: 'EUR' })],
+  ['a hole', Object.assign([], { 1: 20 })],
+  ['a hole and a named property', Object.assign([], { 1: 20, total: 20 })],
+])('a copy reuses an unchanged array with %s', async ([, list]) => {
+  const event = createEvent()
+  Object.assign(event.data, { list })
+
+  await eventHandler(inbox, handlers)(event)
+
+  expect((received[2] as ReceivedEvent<{ list: unknown }>).data.list).toBe(list)
+  expect(await server.storedBy(id)).toEqual(STORED_ONCE)
+})
+
 it.for<[string, unknown, (data: never) => unknown]>([
+  ['an array with a named property', Object.assign([20], { total: 20 }), (list: number[]) => list.pop()],
+  ['an array subclass', Prices.of(20), (prices: Prices) => prices.pop()],
   ['an instance', new Money(), (money: Money) => (money.amount *= 100)],
   ["an instance's list", new Money(), (money: Money) => money.tags.pop()],
   [
