@@ -158,7 +158,24 @@ it.for<[string, unknown]>([
   expect(await server.storedBy(id)).toEqual(STORED_ONCE)
 })
 
+it.for<[string, (list: object) => unknown]>([
+  ['a named property', (list) => Object.assign(list, { isConverted: true })],
+  ['a hole', (list) => Reflect.deleteProperty(list, 0)],
+])('an array is restored after the handler gave it %s', async ([, change]) => {
+  await eventHandler(inbox, {
+    Paid: (event, tx) => {
+      const { items } = event.data as { items: object }
+      const keys = Object.keys(items)
+      change(items)
+      return store(tx, keys)
+    },
+  })(createEvent())
+
+  expect(await server.storedBy(id)).toEqual(['0', 'record of message'])
+})
+
 it.for<[string, unknown, (data: never) => unknown]>([
+  ["an array's named property", Object.assign([], { amount: 20 }), (money: Money) => money.amount++],
   ['an array with a named property', Object.assign([20], { total: 20 }), (list: number[]) => list.pop()],
   ['an array subclass', Prices.of(20), (prices: Prices) => prices.pop()],
   ['an instance', new Money(), (money: Money) => (money.amount *= 100)],
