@@ -177,6 +177,7 @@ it.for<[string, (list: object) => unknown]>([
 it.for<[string, unknown, (data: never) => unknown]>([
   ["an array's named property", Object.assign([], { amount: 20 }), (money: Money) => money.amount++],
   ['an array with a named property', Object.assign([20], { total: 20 }), (list: number[]) => list.pop()],
+  ["a sparse array's length", Object.assign([], { length: 3 }), (list: number[]) => list.pop()],
   ['an array subclass', Prices.of(20), (prices: Prices) => prices.pop()],
   ['an instance', new Money(), (money: Money) => (money.amount *= 100)],
   ["an instance's list", new Money(), (money: Money) => money.tags.pop()],
