@@ -186,6 +186,8 @@ it.for<[string, unknown, (data: never) => unknown]>([
     { amount: 20 },
     (money: Money) => Object.defineProperty(money, 'isCents', { value: true }).amount++,
   ],
+  ['an object by adding a symbol', { amount: 20 }, (money: Money) => Object.assign(money, { [Symbol('cents')]: true })],
+  ['an array by adding a symbol', [20], (list: number[]) => Object.assign(list, { [Symbol('cents')]: true })],
   ['an object with a getter', createMoney(20), (money: Money) => money.amount++],
   ['a getter into a value', createMoney(20), (money: Money) => Object.defineProperty(money, 'negated', { value: -20 })],
   [
