@@ -174,6 +174,8 @@ it.for<[string, (list: object) => unknown]>([
   expect(await server.storedBy(id)).toEqual(['0', 'record of message'])
 })
 
+const addSymbol = (value: object) => Object.assign(value, { [Symbol('converted')]: true })
+
 it.for<[string, unknown, (data: never) => unknown]>([
   ["an array's named property", Object.assign([], { amount: 20 }), (money: Money) => money.amount++],
   ['an array with a named property', Object.assign([20], { total: 20 }), (list: number[]) => list.pop()],
@@ -186,8 +188,11 @@ it.for<[string, unknown, (data: never) => unknown]>([
     { amount: 20 },
     (money: Money) => Object.defineProperty(money, 'isCents', { value: true }).amount++,
   ],
-  ['an object by adding a symbol', { amount: 20 }, (money: Money) => Object.assign(money, { [Symbol('cents')]: true })],
-  ['an array by adding a symbol', [20], (list: number[]) => Object.assign(list, { [Symbol('cents')]: true })],
+  ['an object by adding a symbol', { amount: 20 }, addSymbol],
+  ['an array by adding a symbol', [20], addSymbol],
+  ['a date by adding a symbol', new Date(0), addSymbol],
+  ['bytes by adding a symbol', Buffer.from('ab'), addSymbol],
+  ['a map by adding a symbol', new Map(), addSymbol],
   ['an object with a getter', createMoney(20), (money: Money) => money.amount++],
   ['a getter into a value', createMoney(20), (money: Money) => Object.defineProperty(money, 'negated', { value: -20 })],
   [
