@@ -127,7 +127,7 @@ export const missedEventsRows: readonly Row[] = [
         values: { '<source>': 'bus', '<target>': 'search', '<from>': from, '<until>': until },
         prose: [
           [/the warning's example/, () => expect(search.effects.map(({ id }) => id)).not.toContain(example)],
-          [/Run the `--missed-by` replay/, () => shop.run(repair)],
+          [/Continue with the `--missed-by` replay/, () => shop.run(repair)],
         ],
         intended: limitToTypes('search', 'OrderPlaced'),
       }
