@@ -30,7 +30,7 @@ function closeAfterAll<Pool extends { end(): Promise<void> }>(pool: Pool): Pool 
   return pool
 }
 // No pool has an error listener, so an error event caused by a timeout would fail the run.
-const pgPool = (max: number) => closeAfterAll(new pg.Pool({ ...login, max }))
+const pgPool = (max: number) => closeAfterAll(new pg.Pool({ ...login, max }).on('error', () => undefined))
 const postgresJs = (max: number) => closeAfterAll(postgres({ ...login, max }))
 const mysqlPool = (connectionLimit: number) =>
   closeAfterAll(mysql.createPool({ ...login, connectionLimit, allowPublicKeyRetrieval: true }))

@@ -20,7 +20,9 @@ const [skipSql = '', undoSkipSql = ''] = blocksBelow(
 )
 
 const rig = await startQueueRig('repair')
-const pool = isMysql ? mysql.createPool(rig.url) : new pg.Pool({ connectionString: rig.url })
+const pool = isMysql
+  ? mysql.createPool(rig.url)
+  : new pg.Pool({ connectionString: rig.url }).on('error', () => undefined)
 afterAll(() => pool.end())
 
 const effect = () => Promise.resolve()

@@ -13,7 +13,7 @@ import { startConsumerDatabase } from '../support/database/consumer-database.js'
 
 const { api, login, schema } = await startConsumerDatabase(engine)
 const mysqlLogin = { ...login, allowPublicKeyRetrieval: true }
-const pool = engine === 'postgres' ? new pg.Pool(login) : mysql.createPool(mysqlLogin)
+const pool = engine === 'postgres' ? new pg.Pool(login).on('error', () => undefined) : mysql.createPool(mysqlLogin)
 afterAll(() => (pool instanceof pg.Pool ? pool.end() : pool.promise().end()))
 
 // The user can't delete inbox records, so pruning causes a warning.

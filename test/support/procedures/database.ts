@@ -17,7 +17,8 @@ export async function openDatabase() {
   const url = isMysql
     ? new URL((await startMysqlDataApi(['outbox'])).database, mysqlUrl).href
     : (await freshDatabase('procedures')).url()
-  const pool = isMysql ? mysql.createPool(url) : new pg.Pool({ connectionString: url })
+  // `end` returns before the connections close, so dropping the database can still cause an error.
+  const pool = isMysql ? mysql.createPool(url) : new pg.Pool({ connectionString: url }).on('error', () => undefined)
   afterAll(() => pool.end())
   const { query, dialect } = pool instanceof pg.Pool ? postgresConnection(pool) : mysqlCalls(pool)
 
