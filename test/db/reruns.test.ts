@@ -267,11 +267,12 @@ it('a rerun commits its other changes if inbox.once finds a duplicate', async ()
   const client = connect([4], "INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('reruns', 'once')")
   const inbox = library.createInbox({ consumer: 'reruns', database: client.database })
 
-  await client.database.transaction(async (tx) => {
+  const transaction = client.database.transaction(async (tx) => {
     await tx.execute(SAVE)
     await inbox.once(tx, 'once', () => outbox.write(tx, toEvents('Paid')))
   })
 
+  await expect(transaction).resolves.toBeUndefined()
   expect(await readStored()).toEqual({ carts: 1, events: [] })
   expect(warnings).toEqual([])
 })
