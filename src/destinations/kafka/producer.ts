@@ -179,6 +179,10 @@ export class TopicProducer {
     if (this.#source === source) {
       this.#source = undefined
     }
+
+    // Load the API versions first. The client tries the bootstrap servers in order for this, even if a connection is
+    // open, so connecting first would wait twice for an unreachable server.
+    await this.#getApi('Metadata')
     return this.#readMetadata(await this.#getAnyConnection())
   }
 

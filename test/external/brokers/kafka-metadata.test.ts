@@ -1,3 +1,4 @@
+import { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { compatibilityPartitioner } from '@platformatic/kafka'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -262,4 +263,17 @@ describe('a Kafka destination with current metadata', () => {
 
     expect(await publishTo(1)).toBe('accepted')
   })
+})
+
+// If the server's host is unreachable, each attempt takes half of the request's timeout.
+it('a Kafka destination tries a stopped bootstrap server only once', async () => {
+  const { brokers, publishTo } = await setUp()
+  brokers[0].stop()
+  const connections = vi.spyOn(Socket.prototype, 'connect')
+  onTestFinished(() => connections.mockRestore())
+
+  expect(await publishTo(1)).toBe('accepted')
+
+  const refusedSockets = (connections.mock.contexts as Socket[]).filter(({ destroyed }) => destroyed)
+  expect(refusedSockets).toHaveLength(1)
 })
