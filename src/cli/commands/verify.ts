@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { Command } from 'commander'
 import { relayVersion } from '../../core/model/version.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
@@ -105,6 +106,8 @@ export function maskAddresses(
   // Mask the host first because it wouldn't match after a part of it has been masked.
   const { host } = parseDatabaseUrl(databaseOptions.url)
   const withoutUrl = text.replaceAll(address, '<URL>')
-  // Don't mask a hostname without a dot, such as "db". It reveals nothing and may be part of another word.
-  return maskIdentifiers(host.includes('.') ? withoutUrl.replaceAll(host, '<host>') : withoutUrl)
+  // Don't mask a hostname without a dot, such as "db". It reveals nothing and may be part of another word. An IP
+  // address may be part of another address, so leave it to `maskIdentifiers`.
+  const isDomainName = host.includes('.') && isIP(host) === 0
+  return maskIdentifiers(isDomainName ? withoutUrl.replaceAll(host, '<host>') : withoutUrl)
 }

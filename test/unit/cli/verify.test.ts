@@ -98,3 +98,12 @@ it("outbox verify masks the whole of a database's host name that contains an acc
     'ENOTFOUND <host>',
   )
 })
+
+it("outbox verify masks the whole of an IP address that starts with the database's address", () => {
+  const url = 'postgres://alice@10.0.1.2/shop'
+  const text = 'no pg_hba.conf entry for host "10.0.1.23"'
+
+  expect(maskAddresses(text, { databaseOptions: { kind: 'direct', url }, address: url })).toBe(
+    'no pg_hba.conf entry for host "<host>"',
+  )
+})
