@@ -14,8 +14,8 @@ const CLAIM_COLUMNS = 3
 
 /** The CPU times after a session reset in performance.md, rounded to whole milliseconds. */
 const DATABASE_MS = {
-  postgres: { claim: 6, emptyClaim: 2, settle: 3, other: 1 },
-  mysql: { claim: 13, emptyClaim: 9, settle: 5, other: 1 },
+  postgres: { claim: 12, emptyClaim: 4, settle: 6, other: 1 },
+  mysql: { claim: 22, emptyClaim: 16, settle: 10, other: 1 },
 } as const
 
 const isClaim = ({ sql }: SqlStatement): boolean => /\.claim\w*\(/.test(sql)
