@@ -104,7 +104,7 @@ variable "reserved_concurrency" {
 }
 
 variable "relay_memory_mib" {
-  description = "The relay function's memory. Lambda allocates CPU in proportion to memory. Less than 192 MiB may not be enough for large events."
+  description = "The relay function's memory. Lambda allocates CPU in proportion to memory. Less than 256 MiB may not be enough for large events."
   type        = number
   default     = 256
   nullable    = false
