@@ -1,4 +1,4 @@
-// Follows the adoption steps under "Repair a pasted script" on the upgrade page.
+// Follows the adoption steps under "Repair a pasted script" in migrations.md.
 import { expect, it } from 'vitest'
 import { startAdoptionRig } from '../../support/database/adoption-rig.js'
 
@@ -21,7 +21,7 @@ it('repairing a pasted adoption script forwards the missed rows and new rows onc
   await write('7')
   expect(await rig.sourceIds()).toEqual(['1'])
 
-  await admin.query("DELETE FROM outbox.adoptions WHERE source LIKE '%.box'")
+  await admin.query(`DELETE FROM outbox.adoptions WHERE source = '${on('public', rig.databaseName)}.box'`)
   await adopt(...where)
   await adopt('--undo')
   await adopt(...where, '--pending', 'id = 2')

@@ -33,7 +33,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
       'outbox adopt --table event_publication --map payload=serialized_event  --where "listener_id = \'broker\'" --pending "completion_date IS NULL" --mark "completion_date = now()"',
     ],
   },
-  'reference/upgrade.md#Repair a pasted script': {
+  'reference/migrations.md#An adoption script': {
     test: 'test/db/adoption/pasted-script.test.ts',
     commands: ['outbox adopt --undo --table <name>'],
   },
