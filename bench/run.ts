@@ -2,9 +2,9 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { cpus, loadavg } from 'node:os'
 import { Argument, Command, InvalidArgumentError } from 'commander'
+import { withTools } from '../scripts/support/cleanup.js'
 import { renderChart } from './support/chart.js'
 import { formatResultsTable, checkGuarantees, type SuiteResult } from './support/report.js'
-import { withTools } from '../test/rigs/tools.js'
 import type { Suite } from './support/suite.js'
 
 interface Options {

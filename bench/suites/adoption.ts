@@ -1,10 +1,10 @@
 // Measures the overhead that `outbox adopt` adds to a small transaction. It compares three identical tables: one that
 // isn't adopted, one that is, and one that's adopted with a unique ordering key per row.
+import { withTools } from '../../scripts/support/cleanup.js'
 import { runCli } from '../../src/cli/main.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { fakeTerminal } from '../../test/support/commands/fake-terminal.js'
 import { engineTitles } from '../support/outboxes.js'
-import { withTools } from '../../test/rigs/tools.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import {
   addedCpu,

@@ -1,13 +1,14 @@
 // Measures how fast a default deployment drains a burst, compared with the latest release.
 import { pathToFileURL } from 'node:url'
 import { build, root } from '../../scripts/build.mjs'
+import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
+import { waitFor } from '../../scripts/support/poll.js'
 import { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { startDeployment } from '../support/deployment.js'
 import { RELEASE } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
-import { withTools, type BenchTools } from '../../test/rigs/tools.js'
-import { until, type StartStack } from '../support/stack.js'
+import type { StartStack } from '../support/stack.js'
 import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
 
 const KEYS = 10_000
@@ -34,7 +35,7 @@ async function loadStack(folder: string): Promise<StartStack> {
 }
 
 /** Returns events per second, measured from when all events become due. Includes the time to start helpers. */
-async function measureBurst(startStack: StartStack, events: number, tools: BenchTools): Promise<number> {
+async function measureBurst(startStack: StartStack, events: number, tools: RunTools): Promise<number> {
   const sink = new LedgerSink(events, KEYS)
   const { database, write, logged } = await startDeployment(tools, sink, { startStack })
 
@@ -42,7 +43,9 @@ async function measureBurst(startStack: StartStack, events: number, tools: Bench
   await write(0, events)
   await database.query('UPDATE outbox.destinations SET paused_until = now()')
 
-  const rate = await ratePerSecond(events, () => until('the end of the burst', 1800, () => sink.arrived === events))
+  const rate = await ratePerSecond(events, () =>
+    waitFor('the end of the burst', { seconds: 1800 }, () => sink.arrived === events),
+  )
   tools.say(`${events} events, ${logged('helper-started')} helpers started`)
 
   const { violations } = sink.judge()

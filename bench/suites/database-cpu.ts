@@ -2,6 +2,7 @@
 // The cost page and the simulator's `stream` scenario use the results.
 import { randomUUID } from 'node:crypto'
 import type { Connection } from 'mysql2/promise'
+import { withTools } from '../../scripts/support/cleanup.js'
 import * as mysqlDriver from '../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../src/client/drivers/pg.js'
 import type { Outbox } from '../../src/client/writer/outbox.js'
@@ -10,7 +11,6 @@ import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { percentile } from '../support/statistics.js'
 import { DESTINATION, engineTitles, PAYLOAD } from '../support/outboxes.js'
-import { withTools } from '../../test/rigs/tools.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import { type Client, type Service, startService } from '../support/transactions.js'
 

@@ -1,12 +1,12 @@
 // Compares one relay with Debezium's outbox event router by draining a backlog with 1,000 keys from PostgreSQL into a
 // real Kafka broker.
 import { Consumer } from '@platformatic/kafka'
+import { waitFor } from '../../scripts/support/poll.js'
 import { connect } from '../../src/destinations/kafka/connect.js'
 import { startKafkaConnect } from '../../test/support/destinations/kafka-connect.js'
 import { startKafka } from '../../test/support/destinations/kafka.js'
 import { createRelayContestant } from '../support/contestants.js'
 import { PAYLOAD, startOutboxes } from '../support/outboxes.js'
-import { until } from '../support/stack.js'
 import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
 
 const NAME = 'bench'
@@ -64,7 +64,9 @@ export const suite: Suite = async (context) => {
   const measureRate = async (start: () => Promise<unknown>): Promise<number> => {
     const expected = (await countRecords()) + count
     await start()
-    return ratePerSecond(count, () => until('all records', 300, async () => (await countRecords()) >= expected))
+    return ratePerSecond(count, () =>
+      waitFor('all records', { seconds: 300 }, async () => (await countRecords()) >= expected),
+    )
   }
 
   const contestants = {

@@ -1,11 +1,11 @@
 // Measures the built relay by event size and destination count, with the CPU share of a 256 MB function.
 import { readFileSync } from 'node:fs'
 import { root } from '../../scripts/build.mjs'
+import { withTools } from '../../scripts/support/cleanup.js'
 import { limitCpuTime } from '../support/cpu-share.js'
 import { CALL_MS, forkRelay, NEVER } from '../support/handlers.js'
 import { startMockQueues } from '../support/mock-queues.js'
 import { buildOrderPayload } from '../support/order-payload.js'
-import { withTools } from '../../test/rigs/tools.js'
 import { startBenchStack, type BenchStack } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 

@@ -1,6 +1,7 @@
 // Counts the calls made by an idle relay and by a doorbell invocation. docs/reference/cost.md uses the results.
+import { waitFor } from '../../scripts/support/poll.js'
 import { ringEvent } from '../../src/core/model/invocation.js'
-import { startBenchStack, until } from '../support/stack.js'
+import { startBenchStack } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 const NEVER = 86_400
@@ -34,7 +35,9 @@ export const suite: Suite = async (context) => {
   }
 
   const idle = [
-    await countCalls('an idle pass of `continuous`', () => until('the first scheduled pass', 180, hasEnded)),
+    await countCalls('an idle pass of `continuous`', () =>
+      waitFor('the first scheduled pass', { seconds: 180 }, hasEnded),
+    ),
     await countCalls('a run of the monitor', () => bench.stack.invoke('monitor')),
     await countCalls('an idle pass of `drain`', () => bench.stack.invoke('relay')),
   ]

@@ -1,6 +1,7 @@
 // Drains one ordering key from PostgreSQL into a real Kafka broker with a 20 ms round trip, with and without batching.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
+import { pickFreePort } from '../../scripts/support/ports.js'
 import { resolveTuning } from '../../src/config/relay-tuning.js'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import { relayPass } from '../../src/core/relay/relay-pass.js'
@@ -12,7 +13,6 @@ import { startPostgres } from '../../src/local/postgres/server.js'
 import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
 import { startKafka } from '../../test/support/destinations/kafka.js'
 import { startTcpProxy } from '../../test/support/network/tcp-proxy.js'
-import { freePort } from '../../test/rigs/deploy-check/ministack.js'
 import { DESTINATION, install, openOutboxes } from '../support/outboxes.js'
 import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
 
@@ -21,7 +21,7 @@ const ROUND_TRIP_MS = 20
 export const suite: Suite = async (context) => {
   await loadClient()
 
-  const port = await freePort()
+  const port = await pickFreePort()
   const proxy = await startTcpProxy(port)
   context.atEnd(() => proxy.stop())
   proxy.latency(ROUND_TRIP_MS / 2)

@@ -1,10 +1,10 @@
 // Measures commit-to-sink latency at 20 events per second on a direct connection, and an idle relay's CPU usage.
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import { waitFor } from '../../scripts/support/poll.js'
 import { loadPeers, createRelayContestant, type OpenContestant } from '../support/contestants.js'
 import { percentile } from '../support/statistics.js'
 import { PAYLOAD, RELEASE, startOutboxes, type Query, type Schema } from '../support/outboxes.js'
-import { until } from '../support/stack.js'
 import { interleave, type Suite } from '../support/suite.js'
 
 const MEAN_GAP_MS = 50
@@ -42,7 +42,7 @@ export const suite: Suite = async (context) => {
       committed.push(performance.now())
     }
 
-    await until('all events have arrived', 30, () => received.length >= committed.length)
+    await waitFor('all events have arrived', { seconds: 30 }, () => received.length >= committed.length)
     await stop()
     return percentile(
       committed.map((atMs, index) => received[index]! - atMs),

@@ -1,11 +1,13 @@
 // Measures the rate at which a webhook with `maxPerSecond` receives a backlog from two relays.
 import { createServer } from 'node:http'
+import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
+import { waitFor } from '../../scripts/support/poll.js'
+import { listen } from '../../scripts/support/ports.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { countPeakInWindow } from '../support/statistics.js'
 import { DESTINATION, buildSeriesSql } from '../support/outboxes.js'
 import { startRelayProcesses } from '../support/relay-processes.js'
-import { listen, withTools, type BenchTools } from '../../test/rigs/tools.js'
-import { startBenchStack, until } from '../support/stack.js'
+import { startBenchStack } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 const MAX_PER_SECOND = 20
@@ -35,7 +37,7 @@ export const suite: Suite = async (context) => {
 }
 
 /** Returns the times at which the requests arrived. */
-async function receive(engine: EngineName, events: number, tools: BenchTools): Promise<readonly number[]> {
+async function receive(engine: EngineName, events: number, tools: RunTools): Promise<readonly number[]> {
   const arrivalsMs: number[] = []
   const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
     arrivalsMs.push(performance.now())
@@ -53,6 +55,6 @@ async function receive(engine: EngineName, events: number, tools: BenchTools): P
   await sql.query(
     `INSERT INTO outbox.events (event_type, payload) SELECT 'OrderCreated', '{}' FROM ${buildSeriesSql(engine, events)}`,
   )
-  await until('the delivery of the backlog', 60 + events, () => arrivalsMs.length >= events)
+  await waitFor('the delivery of the backlog', { seconds: 60 + events }, () => arrivalsMs.length >= events)
   return arrivalsMs
 }

@@ -1,5 +1,7 @@
 // Measures how long valid events wait among and behind many rejected events, compared with a run without rejections.
 import { randomUUID } from 'node:crypto'
+import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
+import { waitFor } from '../../scripts/support/poll.js'
 import type { PlainSql } from '../../src/local/server/contract.js'
 import { PAYLOAD } from '../support/outboxes.js'
 import {
@@ -11,8 +13,7 @@ import {
   type RejectingReceiver,
 } from '../support/rejecting-receivers.js'
 import { startRelayProcesses } from '../support/relay-processes.js'
-import { withTools, type BenchTools } from '../../test/rigs/tools.js'
-import { startBenchStack, until, type BenchStack } from '../support/stack.js'
+import { startBenchStack, type BenchStack } from '../support/stack.js'
 import { interleave, type Result, type Suite, type SuiteContext } from '../support/suite.js'
 
 /** The number of unwanted events between acceptable events, and the number of acceptable events at the end. */
@@ -37,7 +38,7 @@ export const suite: Suite = async (context) => {
   const sql = await bench.stack.databaseServer.open(bench.stack.description.database)
   context.atEnd(() => sql.close())
 
-  const receivers: Readonly<Record<string, (tools: BenchTools) => Promise<RejectingReceiver>>> = {
+  const receivers: Readonly<Record<string, (tools: RunTools) => Promise<RejectingReceiver>>> = {
     webhook: startWebhookReceiver,
     SQS: () => Promise.resolve(createSqsReceiver(bench.stack)),
     RabbitMQ: startRabbitmqReceiver,
@@ -108,7 +109,7 @@ async function compare(name: string, scenario: Scenario, context: SuiteContext):
 }
 
 /** Commits all events in one transaction and waits until the acceptable events have receipts. */
-async function drain(mode: 'rejects' | 'accepts', scenario: Scenario, tools: BenchTools): Promise<DrainResult> {
+async function drain(mode: 'rejects' | 'accepts', scenario: Scenario, tools: RunTools): Promise<DrainResult> {
   const { bench, sql, receiver, unwanted } = scenario
   await sql.query('TRUNCATE outbox.queue, outbox.leases, outbox.receipts')
   // Use a new name so that the destination has no failure history.
@@ -135,7 +136,7 @@ async function drain(mode: 'rejects' | 'accepts', scenario: Scenario, tools: Ben
 
   const acceptableIds = events.filter(({ isUnwanted }) => !isUnwanted).map(({ id }) => id)
   let receipts: readonly { readonly at: Date }[] = []
-  await until(`the acceptable events at ${name}`, 300, async () => {
+  await waitFor(`the acceptable events at ${name}`, { seconds: 300 }, async () => {
     receipts = await bench.query<{ at: Date }>('SELECT at FROM outbox.receipts WHERE event_id = ANY ($1)', [
       acceptableIds,
     ])

@@ -3,14 +3,14 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type pg from 'pg'
 import { build } from '../../scripts/build.mjs'
+import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
+import { waitFor } from '../../scripts/support/poll.js'
 import { queueArn } from '../../src/local/config/resources.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
 import { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { connectPostgres, DESTINATION, install, PAYLOAD } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
-import { withTools, type BenchTools } from '../../test/rigs/tools.js'
-import { until } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 /** While buffers are counted, events are written at this rate, unless the machine is slower. */
@@ -29,7 +29,7 @@ interface Server {
   readonly holdSnapshot: () => Promise<unknown>
 }
 
-type BufferCounter = (server: Server, history: number, tools: BenchTools) => Promise<number>
+type BufferCounter = (server: Server, history: number, tools: RunTools) => Promise<number>
 
 export const suite: Suite = async (context) => {
   const compare = async (measure: string, count: BufferCounter, history: number): Promise<Result> => {
@@ -59,7 +59,7 @@ export const suite: Suite = async (context) => {
   ]
 }
 
-async function startServer(isHeld: boolean, tools: BenchTools): Promise<Server> {
+async function startServer(isHeld: boolean, tools: RunTools): Promise<Server> {
   const server = await startPostgres({ binDirectory: process.env['OUTBOX_POSTGRES_BIN'] })
   tools.atEnd(() => server.stop())
   const url = server.url('postgres')
@@ -139,7 +139,11 @@ const countBuffersPerEvent: BufferCounter = async ({ url, connect, holdSnapshot 
     await runAtRate(events, 1, async () => {
       await write(writer, written++, 1, PROCESS_KEYS)
     })
-    await until('the delivery of all events', 600, () => sink.arrived === written || fleet.crashes.length > 0)
+    await waitFor(
+      'the delivery of all events',
+      { seconds: 600 },
+      () => sink.arrived === written || fleet.crashes.length > 0,
+    )
     if (fleet.crashes.length > 0) {
       throw new Error(fleet.crashes[0])
     }
@@ -195,7 +199,7 @@ async function countTransactionBuffers(client: pg.Client): Promise<number> {
  */
 async function countAllSessionBuffers(client: pg.Client, events: number): Promise<number> {
   let buffers = NaN
-  await until('the statistics of all sessions', 60, async () => {
+  await waitFor('the statistics of all sessions', { seconds: 60 }, async () => {
     const { rows } = await client.query<{ buffers: string; inserted: string }>(`SELECT
         sum(pg_stat_get_blocks_fetched(oid)) AS buffers,
         min(pg_stat_get_tuples_inserted(oid)) FILTER (WHERE relname IN ('events', 'receipts')) AS inserted

@@ -1,10 +1,10 @@
 // Measures a service's small transactions: one business row and one event with a new ordering key.
+import { withTools } from '../../scripts/support/cleanup.js'
 import * as mysqlDriver from '../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../src/client/drivers/pg.js'
 import type { Outbox } from '../../src/client/writer/outbox.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { engineTitles, PAYLOAD } from '../support/outboxes.js'
-import { withTools } from '../../test/rigs/tools.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import {
   addedCpu,

@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../scripts/support/cleanup.js'
 import { stackSettings } from '../../src/config/stack-settings.js'
-import type { BenchTools } from '../../test/rigs/tools.js'
 
 /** Lambda gives a function one vCPU at 1,769 MB, which is what a helper has. */
 const RELAY_CPU_SHARE = stackSettings.relayMemory.default / 1769
@@ -11,7 +11,7 @@ const RUN_MS = 10
 const TICK_MS = 10
 
 /** Throttles processes by pausing them in proportion to their actual run time, since timers fire late under load. */
-export function holdToCpuShare(tools: BenchTools, signalAll: (signal: 'SIGSTOP' | 'SIGCONT') => void): void {
+export function holdToCpuShare(tools: RunTools, signalAll: (signal: 'SIGSTOP' | 'SIGCONT') => void): void {
   const ended = new AbortController()
   const throttle = async (): Promise<void> => {
     while (!ended.signal.aborted) {
@@ -34,7 +34,7 @@ export function holdToCpuShare(tools: BenchTools, signalAll: (signal: 'SIGSTOP' 
  * Stops a process whenever it has used more than the relay's CPU share, like a cgroup quota. It counts the CPU time of
  * all threads instead of elapsed time, so other work on the machine has little effect.
  */
-export function limitCpuTime(tools: BenchTools, child: ChildProcess): void {
+export function limitCpuTime(tools: RunTools, child: ChildProcess): void {
   const readCpuMs = (): number => {
     const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
     const [user, system] = fields.slice(11)

@@ -1,3 +1,5 @@
+import type { RunTools } from '../../scripts/support/cleanup.js'
+import { waitFor } from '../../scripts/support/poll.js'
 import type { PlainSql } from '../../src/local/server/contract.js'
 import type { LocalStack } from '../../src/local/stack.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
@@ -5,8 +7,7 @@ import { holdToCpuShare } from './cpu-share.js'
 import { CALL_MS } from './handlers.js'
 import type { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { DESTINATION, buildSeriesSql, PAYLOAD } from './outboxes.js'
-import type { BenchTools } from '../../test/rigs/tools.js'
-import { startBenchStack, until, type StartStack } from './stack.js'
+import { startBenchStack, type StartStack } from './stack.js'
 
 const ROWS_PER_INSERT = 2000
 
@@ -26,7 +27,7 @@ export interface Deployment {
  * for its default memory.
  */
 export async function startDeployment(
-  tools: BenchTools,
+  tools: RunTools,
   sink: LedgerSink,
   { engine = 'postgres', startStack }: { readonly engine?: EngineName; readonly startStack?: StartStack } = {},
 ): Promise<Deployment> {
@@ -53,7 +54,11 @@ export async function startDeployment(
 
   const database = await stack.databaseServer.open(stack.description.database)
   tools.atEnd(() => database.close())
-  await until('the first relay pass', 120, async () => (await database.query('SELECT 1 FROM outbox.passes')).length > 0)
+  await waitFor(
+    'the first relay pass',
+    { seconds: 120 },
+    async () => (await database.query('SELECT 1 FROM outbox.passes')).length > 0,
+  )
 
   stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'latency', ms: CALL_MS } }] })
   holdToCpuShare(tools, (signal) => {

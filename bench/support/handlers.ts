@@ -4,12 +4,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../scripts/support/cleanup.js'
+import { listen } from '../../scripts/support/ports.js'
 import { buildLambdaEnvironment } from '../../src/local/lambda/environment.js'
 import type { LocalStack } from '../../src/local/stack.js'
 import { root } from '../../scripts/build.mjs'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { DESTINATION, install, openOutboxes, RELEASE, type Outboxes, type Schema } from './outboxes.js'
-import { listen, type BenchTools } from '../../test/rigs/tools.js'
 import { startBenchStack } from './stack.js'
 
 /** These delays approximate AWS, but omit the Data API's extra delay for small responses. */
@@ -32,7 +33,7 @@ export interface Handlers extends Outboxes {
 }
 
 /** Starts the local Data API and an SQS endpoint, which the built handlers reach with the real AWS SDK. */
-export async function startHandlers(tools: BenchTools): Promise<Handlers> {
+export async function startHandlers(tools: RunTools): Promise<Handlers> {
   const { stack, query } = await startBenchStack(tools, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
   const { databaseUrl } = stack.description
 
@@ -63,7 +64,7 @@ export async function startHandlers(tools: BenchTools): Promise<Handlers> {
 
 /** Loads the relay that's built in `folder` into a new process. Each call to `invoke` drains the queue. */
 export async function forkRelay(
-  tools: BenchTools,
+  tools: RunTools,
   folder: string,
   stack: LocalStack,
   environment: Readonly<Record<string, string>>,
@@ -97,7 +98,7 @@ export async function forkRelay(
 }
 
 /** Accepts every message and stores none, so that it takes little CPU from the relay. */
-async function startSqs(tools: BenchTools, onRequest: () => void): Promise<string> {
+async function startSqs(tools: RunTools, onRequest: () => void): Promise<string> {
   const server = createServer((request, response) => {
     onRequest()
     void Promise.all([json(request), pause(REQUEST_MS)]).then(([body]) => {

@@ -2,9 +2,10 @@ import type { IncomingMessage } from 'node:http'
 import { createServer } from 'node:https'
 import { json } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../scripts/support/cleanup.js'
+import { listen } from '../../scripts/support/ports.js'
 import { createCertificateAuthority } from '../../test/support/network/certificate-authority.js'
 import { REQUEST_MS } from './handlers.js'
-import { listen, type BenchTools } from '../../test/rigs/tools.js'
 
 interface SendRequest {
   readonly QueueUrl: string
@@ -25,7 +26,7 @@ export interface MockQueues {
  * Starts an SQS endpoint that accepts every message. It uses TLS because each connection costs the relay CPU time and
  * memory.
  */
-export async function startMockQueues(tools: BenchTools, names: readonly string[]): Promise<MockQueues> {
+export async function startMockQueues(tools: RunTools, names: readonly string[]): Promise<MockQueues> {
   const authority = await createCertificateAuthority()
   tools.atEnd(() => authority.remove())
 

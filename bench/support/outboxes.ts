@@ -1,6 +1,7 @@
 import { pathToFileURL } from 'node:url'
 import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
+import type { RunTools } from '../../scripts/support/cleanup.js'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
@@ -9,7 +10,6 @@ import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { latestRelease } from '../../test/upgrade/support/releases.js'
-import type { BenchTools } from '../../test/rigs/tools.js'
 
 /** The release that the benchmarks use as their baseline. */
 export const RELEASE = { name: 'the latest release', commit: latestRelease } as const
@@ -39,7 +39,7 @@ export async function importReleased<Module>(file: string): Promise<Module> {
 }
 
 /** Starts a server with both outboxes. */
-export async function startOutboxes(engine: EngineName, tools: BenchTools): Promise<Outboxes> {
+export async function startOutboxes(engine: EngineName, tools: RunTools): Promise<Outboxes> {
   const server = engine === 'mysql' ? await startMysql() : await startPostgres()
   tools.atEnd(() => server.stop())
 
@@ -78,7 +78,7 @@ export async function install(engine: EngineName, url: string, schema: Schema): 
   }
 }
 
-export async function openOutboxes(engine: EngineName, url: string, tools: BenchTools): Promise<Outboxes> {
+export async function openOutboxes(engine: EngineName, url: string, tools: RunTools): Promise<Outboxes> {
   const connect = async (): Promise<Query> => {
     if (engine === 'mysql') {
       const connection = await createConnection(url)

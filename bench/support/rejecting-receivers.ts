@@ -1,14 +1,14 @@
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../scripts/support/cleanup.js'
+import { pickFreePort, listen } from '../../scripts/support/ports.js'
 import { loadClient } from '../../src/destinations/kafka/client.js'
 import type { DestinationConfig } from '../../src/destinations/kinds.js'
 import type { LocalStack } from '../../src/local/stack.js'
 import { startKafka, type KafkaOptions } from '../../test/support/destinations/kafka.js'
 import { startRabbitmq } from '../../test/support/destinations/rabbitmq.js'
 import { sqsTarget } from '../../test/rigs/chaos/fan-out/targets.js'
-import { freePort } from '../../test/rigs/deploy-check/ministack.js'
-import { listen, type BenchTools } from '../../test/rigs/tools.js'
 
 /** The payloads of the events that a receiver may reject contain this text. */
 export const UNWANTED = 'unwanted'
@@ -30,7 +30,7 @@ export interface RejectingReceiver {
 const labelWithSameType: RejectingReceiver['label'] = (n) => ({ type: 'OrderCreated', key: `key-${n}` })
 
 /** Rejects events with HTTP 500. */
-export async function startWebhookReceiver(tools: BenchTools): Promise<RejectingReceiver> {
+export async function startWebhookReceiver(tools: RunTools): Promise<RejectingReceiver> {
   const bodies: string[] = []
   const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
     text(request).then(
@@ -73,7 +73,7 @@ export function createSqsReceiver(stack: LocalStack): RejectingReceiver {
  * Uses a full queue to nack one routing key. The consumer's queue is bound to all keys, so it receives a copy on every
  * attempt.
  */
-export async function startRabbitmqReceiver(tools: BenchTools): Promise<RejectingReceiver> {
+export async function startRabbitmqReceiver(tools: RunTools): Promise<RejectingReceiver> {
   const rabbitmq = await startRabbitmq()
   tools.atEnd(() => rabbitmq.stop())
 
@@ -97,7 +97,7 @@ export async function startRabbitmqReceiver(tools: BenchTools): Promise<Rejectin
 }
 
 /** The second of two partitions has no leader, because its only broker has been killed. */
-export async function startKafkaReceiver(tools: BenchTools): Promise<RejectingReceiver> {
+export async function startKafkaReceiver(tools: RunTools): Promise<RejectingReceiver> {
   const [firstOptions, secondOptions] = await buildBrokerOptions()
   const first = await startKafka(firstOptions)
   tools.atEnd(() => first.stop())
@@ -128,7 +128,7 @@ export async function startKafkaReceiver(tools: BenchTools): Promise<RejectingRe
 
 /** The first broker is also the cluster's controller. */
 async function buildBrokerOptions(): Promise<readonly [KafkaOptions, KafkaOptions]> {
-  const [controllerPort, secondPort] = [await freePort(), await freePort()]
+  const [controllerPort, secondPort] = [await pickFreePort(), await pickFreePort()]
   const voters = { 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}` }
   const listener = `PLAINTEXT://127.0.0.1:${secondPort}`
   const brokerOnly = {

@@ -1,9 +1,10 @@
+import type { RunTools } from '../../scripts/support/cleanup.js'
+import { waitFor } from '../../scripts/support/poll.js'
 import type { DestinationConfig } from '../../src/destinations/kinds.js'
 import type { PlainSql } from '../../src/local/server/contract.js'
 import { configure } from '../../src/store/routing/configure.js'
 import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
-import type { BenchTools } from '../../test/rigs/tools.js'
-import { until, type BenchStack } from './stack.js'
+import type { BenchStack } from './stack.js'
 
 export interface RelayProcessesOptions {
   readonly bench: BenchStack
@@ -15,7 +16,7 @@ export interface RelayProcessesOptions {
 }
 
 /** Starts `outbox run` with the default settings and waits until each process has started a run. */
-export async function startRelayProcesses(options: RelayProcessesOptions, tools: BenchTools): Promise<ProcessFleet> {
+export async function startRelayProcesses(options: RelayProcessesOptions, tools: RunTools): Promise<ProcessFleet> {
   const { bench, sql, name, destination, relays } = options
   const { description, databaseServer } = bench.stack
   const routes = [{ eventType: '*', to: [name] }]
@@ -37,9 +38,9 @@ export async function startRelayProcesses(options: RelayProcessesOptions, tools:
   )
   fleet.start()
 
-  await until(
+  await waitFor(
     'the start of the relays',
-    180,
+    { seconds: 180 },
     async () => fleet.crashes.length > 0 || (await countPasses()) >= earlierPasses + relays,
   )
   if (fleet.crashes.length > 0) {

@@ -1,10 +1,9 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import pg from 'pg'
 import { build } from '../../scripts/build.mjs'
+import type { RunTools } from '../../scripts/support/cleanup.js'
 import { createRdsDataClient } from '../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../src/db/data-api/database.js'
 import { startLocalStack, type LocalStack, type LocalStackOptions } from '../../src/local/stack.js'
-import type { BenchTools } from '../../test/rigs/tools.js'
 
 export type StartStack = typeof startLocalStack
 
@@ -32,7 +31,7 @@ export interface BenchStack {
 let buildPromise: Promise<unknown> | undefined
 
 export async function startBenchStack(
-  tools: BenchTools,
+  tools: RunTools,
   { onLog, startStack = startLocalStack, ...options }: BenchStackOptions,
 ): Promise<BenchStack> {
   await (buildPromise ??= build())
@@ -77,19 +76,4 @@ export async function startBenchStack(
   }
   tools.atEnd(() => benchStack.stop())
   return benchStack
-}
-
-/** Waits until a condition is true. Throws an error containing `description` after `timeoutSeconds`. */
-export async function until(
-  description: string,
-  timeoutSeconds: number,
-  condition: () => Promise<boolean> | boolean,
-): Promise<void> {
-  const deadlineMs = performance.now() + timeoutSeconds * 1000
-  while (!(await condition())) {
-    if (performance.now() > deadlineMs) {
-      throw new Error(`gave up after ${timeoutSeconds} s: ${description}`)
-    }
-    await pause(100)
-  }
 }

@@ -1,5 +1,5 @@
+import type { RunTools } from '../../scripts/support/cleanup.js'
 import { percentile } from './statistics.js'
-import type { BenchTools } from '../../test/rigs/tools.js'
 
 export interface Baseline {
   readonly name: string
@@ -20,7 +20,7 @@ export interface Result {
   readonly isGuarantee?: boolean
 }
 
-export interface SuiteContext extends BenchTools {
+export interface SuiteContext extends RunTools {
   readonly rounds: number
   /** Multiplies a default size by the `--scale` option. */
   readonly size: (full: number) => number

@@ -9,9 +9,9 @@ import { resourceFromAttributes } from '@opentelemetry/resources'
 import { SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace'
 import pg from 'pg'
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
+import { pickFreePort } from '../../scripts/support/ports.js'
 import { createInbox, createOutbox, eventHandler, fromVerifiedWebhook } from '../../src/client/drivers/pg.js'
 import { inboxSql } from '../../src/store/migrate/schema-sql.js'
-import { freePort } from '../rigs/deploy-check/ministack.js'
 import { createTmpdir } from '../support/commands/leftovers.js'
 import { runOutbox, startOutbox } from '../support/commands/outbox-command.js'
 import { freshDatabase } from '../support/database/postgres.js'
@@ -29,7 +29,7 @@ afterAll(() => tempDir.remove())
 /** Starts the OpenTelemetry Collector, which decodes what it receives and writes it to a file. */
 async function startCollector() {
   const [config, output] = [path.join(tempDir.directory, 'collector.json'), path.join(tempDir.directory, 'spans.jsonl')]
-  const address = `127.0.0.1:${await freePort()}`
+  const address = `127.0.0.1:${await pickFreePort()}`
   const service = { pipelines: { traces: { receivers: ['otlp'], exporters: ['file'] } } }
   const receivers = { otlp: { protocols: { http: { endpoint: address } } } }
   writeFileSync(config, JSON.stringify({ receivers, exporters: { file: { path: output } }, service }))

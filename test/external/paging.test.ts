@@ -8,7 +8,7 @@ import path from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
-import { freePort } from '../support/network/free-port.js'
+import { pickFreePort } from '../../scripts/support/ports.js'
 
 const toolPath = (tool: string, program = tool): string =>
   path.join(
@@ -110,7 +110,7 @@ it('Alertmanager triggers and resolves incidents per destination in both PagerDu
     .replaceAll('/etc/alertmanager/secrets', folder)
     .replace(/(group_wait|group_interval): \w+/g, '$1: 1s')
 
-  const address = `127.0.0.1:${await freePort()}`
+  const address = `127.0.0.1:${await pickFreePort()}`
   const alertmanager = spawn(
     toolPath('amtool', 'prometheus-alertmanager'),
     [

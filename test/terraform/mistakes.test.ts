@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { mustSucceed } from '../rigs/deploy-check/program.js'
+import { mustSucceed } from '../../scripts/support/program.js'
 import { minimal, buildModuleCall } from './support/configurations.js'
 import { buildTestArn } from './support/names.js'
 import { type OfflineWorkspace, openOfflineWorkspace } from './support/offline-plan.js'

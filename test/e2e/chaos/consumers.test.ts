@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { withTools } from '../../rigs/tools.js'
+import { withTools } from '../../../scripts/support/cleanup.js'
 import { judge } from '../../rigs/chaos/oracles.js'
 import { runChaos } from '../../rigs/chaos/rig.js'
 

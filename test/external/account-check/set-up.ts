@@ -1,10 +1,10 @@
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import type { TestContext } from 'vitest'
+import { CleanUp } from '../../../scripts/support/cleanup.js'
 import { REGION } from '../../../src/local/protocol/service-call.js'
 import { openEmulatedAccount, type EmulatedAccountOptions } from '../../rigs/account-check/emulated/account.js'
 import { countResources } from '../../rigs/account-check/emulated/ministack-api.js'
 import { credentials } from '../../rigs/deploy-check/cdk.js'
-import { CleanUp } from '../../rigs/deploy-check/program.js'
 
 /** Opens an empty account for one test. */
 export function openEmptyAccount(

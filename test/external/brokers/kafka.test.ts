@@ -1,12 +1,12 @@
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 import { connect } from '../../../src/destinations/kafka/connect.js'
 import { publisherContract } from '../../e2e/publishers/publisher-contract.js'
 import { kafkaPublisher, publishEvents } from '../../support/destinations/open-publisher.js'
 import { startKafka } from '../../support/destinations/kafka.js'
 import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 
-const port = await freePort()
+const port = await pickFreePort()
 const proxy = await startTcpProxy(port)
 const kafka = await startKafka({
   neverRestarts: true,

@@ -7,7 +7,7 @@ import { Consumer } from '@platformatic/kafka'
 import pg from 'pg'
 import { type CloudEvent, Kafka } from 'cloudevents'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 import { createInbox, eventHandler, fromKafka } from '../../../src/client/drivers/pg.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
 import { prepareAll } from '../../e2e/publishers/publisher-contract.js'
@@ -19,7 +19,7 @@ import { relayRig } from '../../support/relay/relay.js'
 const PAYLOAD = ' { "z":1, "a":9007199254740993,\t"a":1.10,\r\n"escaped":"\\u0041", "text":"Zoë 📦 \uFFFF" }\n'
 const TRACEPARENT = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'
 
-const port = await freePort()
+const port = await pickFreePort()
 const sentThroughTap: Buffer[] = []
 const tap = createServer((socket) => {
   pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined)

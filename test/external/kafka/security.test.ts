@@ -4,7 +4,7 @@ import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 import type { Publisher } from '../../../src/core/ports/index.js'
 import type { KafkaDestination } from '../../../src/destinations/kafka/kind.js'
 import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
@@ -30,7 +30,7 @@ await promisify(execFile)('javac', [
   'test/external/kafka/MskTokenValidator.java',
 ])
 
-const ports = { sasl: await freePort(), mutual: await freePort() }
+const ports = { sasl: await pickFreePort(), mutual: await pickFreePort() }
 const kafka = await startKafka({
   neverRestarts: true,
   classes: directory,

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { buildLambdaEnvironment } from '../../../src/local/lambda/environment.js'
 import { resolveBuiltFile } from '../../../src/local/lambda/package-root.js'
 import { INSTALLATION } from '../../../src/local/setup/database.js'
-import type { BenchTools } from '../tools.js'
 import { shiftedClock, type Fleet } from './fleet.js'
 
 export interface ProcessFleetOptions {
@@ -41,7 +41,7 @@ export class ProcessFleet implements Fleet {
   ) {}
 
   /** Writes the configuration file. No process runs before `start`. */
-  static async create(options: ProcessFleetOptions, tools: BenchTools): Promise<ProcessFleet> {
+  static async create(options: ProcessFleetOptions, tools: RunTools): Promise<ProcessFleet> {
     const directory = await mkdtemp(join(tmpdir(), 'outbox-chaos-'))
     tools.atEnd(() => rm(directory, { recursive: true, force: true }))
     const configFile = join(directory, 'outbox.json')

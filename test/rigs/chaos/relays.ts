@@ -1,9 +1,9 @@
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { queueArn } from '../../../src/local/config/resources.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import type { LocalStack } from '../../../src/local/stack.js'
 import { startTcpProxy, type TcpProxy } from '../../support/network/tcp-proxy.js'
-import type { BenchTools } from '../tools.js'
 import { joinFleets, type Fleet } from './fleet.js'
 import { LambdaFleet } from './lambda-fleet.js'
 import type { ChaosOptions } from './options.js'
@@ -36,7 +36,7 @@ const destinations: PartialConfig['destinations'] = {
 const credentials = { username: 'chaos_process', password: 'chaos' }
 
 /** Prepares the relays of a run: Lambda functions, processes, or half of each. */
-export async function prepareRelays(options: RelaysOptions, tools: BenchTools): Promise<Relays> {
+export async function prepareRelays(options: RelaysOptions, tools: RunTools): Promise<Relays> {
   const { runtime, stack, plain, config, clockShiftsMs, log } = options
   const { description, databaseServer } = stack
   const database = databaseServer.databases('outbox').functions

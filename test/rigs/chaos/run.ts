@@ -1,6 +1,6 @@
 // Runs relays on a local stack, injects faults, and judges what arrives: docs/contributing/chaos.md.
 import { randomInt } from 'node:crypto'
-import type { BenchTools } from '../tools.js'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { runErasure } from './erasure/rig.js'
 import { judge } from './oracles.js'
 import { readChaosOptions, usage } from './options.js'
@@ -10,7 +10,7 @@ import { runSnapshot } from './snapshot/rig.js'
 
 async function run(
   { scenario, ...options }: NonNullable<ReturnType<typeof readChaosOptions>>,
-  tools: BenchTools,
+  tools: RunTools,
 ): Promise<Verdict> {
   if (scenario === 'snapshot') {
     return runSnapshot(options, tools)

@@ -1,7 +1,7 @@
 // Helpers shared by the chaos and soak scripts.
 import { createWriteStream } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { withTools, type BenchTools } from '../tools.js'
+import { withTools, type RunTools } from '../../../scripts/support/cleanup.js'
 import type { Interval } from '../ledger/ledger.js'
 
 // The SDK would print seven lines about Node.js 20.
@@ -28,7 +28,7 @@ export interface ScriptResult {
 }
 
 /** Runs a rig, stops everything it started and exits. The exit code is 1 after a violation or an error. */
-export async function runScript(name: string, run: (tools: BenchTools) => Promise<ScriptResult>): Promise<never> {
+export async function runScript(name: string, run: (tools: RunTools) => Promise<ScriptResult>): Promise<never> {
   try {
     const { lines, violations } = await withTools(name, (tools) =>
       run({ ...tools, say: (line) => tools.say(`${Math.round(process.uptime())} s: ${line}`) }),
@@ -57,22 +57,6 @@ export async function runScript(name: string, run: (tools: BenchTools) => Promis
 export function openLog(path: string | undefined): (line: string) => void {
   const file = path === undefined ? undefined : createWriteStream(path)
   return (line) => void file?.write(`${new Date().toISOString()} ${line}\n`)
-}
-
-/** Waits for a condition. Doesn't throw on timeout so that the verdict can report the problem. */
-export async function waitFor(
-  description: string,
-  seconds: number,
-  condition: () => Promise<boolean> | boolean,
-): Promise<void> {
-  const giveUpAt = performance.now() + seconds * 1000
-  while (!(await condition())) {
-    if (performance.now() > giveUpAt) {
-      process.emitWarning(`gave up waiting for ${description} after ${seconds} s`)
-      return
-    }
-    await pause(200)
-  }
 }
 
 /**

@@ -20,9 +20,9 @@ import {
   ReceiveMessageCommand,
   SQSClient,
 } from '@aws-sdk/client-sqs'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { credentials } from './cdk.js'
-import { until } from './steps.js'
 
 /** The schedule fires every 60 s and MiniStack polls it every 10 s. The rest is a margin for a busy machine. */
 export const TICK_SECONDS = 150
@@ -100,7 +100,7 @@ export function openAccount(endpoint: string, signal: AbortSignal): Account {
       return target
     },
     received: ({ url }, eventId) =>
-      until(`event ${eventId} in ${url}`, TICK_SECONDS, signal, async () => {
+      waitFor(`event ${eventId} in ${url}`, { seconds: TICK_SECONDS, signal }, async () => {
         const { Messages = [] } = await sqs.send(
           new ReceiveMessageCommand({ QueueUrl: url, MaxNumberOfMessages: 10, WaitTimeSeconds: 1 }),
         )

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
-import { getSanitizedEnvironment, runProgram } from './program.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert'
+import { waitFor } from '../../../scripts/support/poll.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
+import type { Step } from '../../../scripts/support/steps.js'
 import { TICK_SECONDS } from './account.js'
 import { environmentName } from './cdk.js'
-import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { until, type Step } from './steps.js'
 
 /** Checks that the relay can only send to permitted destinations when IAM is enforced. */
 export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<readonly Step[]> {
@@ -57,7 +58,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
       name: "an event stays pending with AccessDenied if the relay isn't allowed to send to its queue",
       async check() {
         const id = await site.write('WithheldOrder')
-        const { status, code } = await until('an attempt', TICK_SECONDS, signal, async () => {
+        const { status, code } = await waitFor('an attempt', { seconds: TICK_SECONDS, signal }, async () => {
           const sql = 'SELECT status, last_error_code AS code FROM outbox.status WHERE id = CAST(:id AS uuid)'
           const found = await site.row(sql, { id })
           return typeof found['code'] === 'string' ? { status: found['status'], code: found['code'] } : undefined

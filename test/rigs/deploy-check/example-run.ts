@@ -1,8 +1,8 @@
 import assert from 'node:assert'
+import { mustSucceed } from '../../../scripts/support/program.js'
+import type { Step } from '../../../scripts/support/steps.js'
 import { environmentName } from './cdk.js'
-import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { type Step } from './steps.js'
 
 /** examples/cdk/app.mjs: one new cluster with two outboxes. */
 export function exampleSteps(site: Site): Promise<readonly Step[]> {

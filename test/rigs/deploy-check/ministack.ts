@@ -1,23 +1,22 @@
-import { createServer } from 'node:net'
+import assert from 'node:assert'
+import { existsSync } from 'node:fs'
 import path from 'node:path'
-import {
-  type CleanUp,
-  checkExecutablePath,
-  getSanitizedEnvironment,
-  runProgram,
-  startProgram,
-  tail,
-  type Program,
-} from './program.js'
-import { until } from './steps.js'
+import type { CleanUp } from '../../../scripts/support/cleanup.js'
+import { tail } from '../../../scripts/support/failure.js'
+import { waitFor } from '../../../scripts/support/poll.js'
+import { getSanitizedEnvironment, runProgram, startProgram, type Program } from '../../../scripts/support/program.js'
 
 /** The tested version. Other versions might emulate AWS differently. */
 export const MINISTACK = 'ministack==1.5.33'
 
 /** Returns OUTBOX_MINISTACK if it's set. Otherwise, installs MiniStack in a virtual environment in `directory`. */
 export async function findMiniStack(directory: string, signal: AbortSignal): Promise<string> {
-  const configuredPath = checkExecutablePath(process.env['OUTBOX_MINISTACK'], 'OUTBOX_MINISTACK')
+  const configuredPath = process.env['OUTBOX_MINISTACK']
   if (configuredPath !== undefined) {
+    assert(
+      existsSync(configuredPath),
+      `OUTBOX_MINISTACK is "${configuredPath}", which does not exist; allowed: the path of an executable`,
+    )
     return configuredPath
   }
 
@@ -33,18 +32,6 @@ export async function findMiniStack(directory: string, signal: AbortSignal): Pro
     }
   }
   return path.join(venv, 'bin', 'ministack')
-}
-
-/** Finds a free port below the ephemeral range, where it's likely to stay free. MiniStack doesn't support port 0. */
-export function freePort(): Promise<number> {
-  const port = 10_000 + Math.floor(Math.random() * 20_000)
-  return new Promise((resolve, reject) => {
-    const server = createServer()
-    server.once('error', (error: NodeJS.ErrnoException) =>
-      error.code === 'EADDRINUSE' ? resolve(freePort()) : reject(error),
-    )
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(port)))
-  })
 }
 
 export interface MiniStackOptions {
@@ -66,12 +53,11 @@ export interface MiniStack {
 export async function startMiniStack(options: MiniStackOptions): Promise<MiniStack> {
   const { executable, directory, port, signal } = options
   const endpoint = `http://127.0.0.1:${port}`
-  const program = await startProgram(executable, [], {
+  const program = startProgram(executable, [], {
     env: {
       ...getSanitizedEnvironment(),
       // Stores MiniStack's files, including unpacked functions.
       TMPDIR: directory,
-      AWS_EC2_METADATA_DISABLED: 'true',
       BIND_HOST: '127.0.0.1',
       GATEWAY_PORT: String(port),
       MINISTACK_HOST: '127.0.0.1',
@@ -88,14 +74,14 @@ export async function startMiniStack(options: MiniStackOptions): Promise<MiniSta
   })
   options.cleanUp.add(() => program.stop())
 
-  await until('MiniStack answers', 60, signal, async () => {
+  await waitFor('MiniStack answers', { seconds: 60, signal }, async () => {
     if (!program.isRunning()) {
       throw new Error(`MiniStack ended: ${tail(program.output())}`)
     }
     const health = await fetch(`${endpoint}/_ministack/health`, { signal: AbortSignal.timeout(2000) }).catch(
       () => undefined,
     )
-    return health?.ok === true ? true : undefined
+    return health?.ok
   })
   return { endpoint, program }
 }

@@ -1,8 +1,9 @@
 import assert from 'node:assert'
+import { waitFor } from '../../../scripts/support/poll.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
+import type { Step } from '../../../scripts/support/steps.js'
 import { environmentName } from './cdk.js'
-import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { until, type Step } from './steps.js'
 
 const STACK = 'outbox-relay-orders'
 
@@ -129,7 +130,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       async check() {
         const id = await site.write('CustomerMoved')
         await account.received(bus.target, id)
-        const { status } = await until('its receipt', 30, signal, async () => {
+        const { status } = await waitFor('its receipt', { seconds: 30, signal }, async () => {
           const found = await site.row('SELECT status FROM outbox.status WHERE id = CAST(:id AS uuid)', { id })
           return found['status'] === 'delivered' ? { status: 'delivered' } : undefined
         })

@@ -1,9 +1,12 @@
 // `npm run deploy-check` deploys the stack to MiniStack, a third-party AWS emulator, and tests it against the local
 // Data API. Requires Python 3.10 with venv, or the path to MiniStack in OUTBOX_MINISTACK. The last line of output is `N
 // passed, N failed`. For limitations, see docs/contributing/aws.md.
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from '../../../scripts/build.mjs'
+import { CleanUp, abortOnSignal } from '../../../scripts/support/cleanup.js'
+import { tail, getFailureMessage } from '../../../scripts/support/failure.js'
+import { reportResults, type Result } from '../../../scripts/support/results.js'
+import { runSteps } from '../../../scripts/support/steps.js'
 import { writeZipFiles } from '../../../scripts/terraform/zip-files.mjs'
 import { firstRelease, latestRelease } from '../../upgrade/support/releases.js'
 import { credentials } from './cdk.js'
@@ -11,11 +14,8 @@ import { enforcedSteps } from './enforced-run.js'
 import { exampleSteps } from './example-run.js'
 import { findMiniStack } from './ministack.js'
 import { plainSteps } from './plain-run.js'
-import { CleanUp, tail } from './program.js'
-import { reportResults } from './report.js'
 import { serverlessSteps } from './serverless-run.js'
 import { openSite } from './site.js'
-import { getFailureMessage, runSteps, type Result } from './steps.js'
 import { terraformDriftSteps, terraformSteps } from './terraform-run.js'
 import { createUpgradeRun } from './upgrade-run.js'
 
@@ -33,11 +33,9 @@ delete process.env['AWS_SESSION_TOKEN']
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 
 const cleanUp = new CleanUp()
-const stop = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
-}
-const limit = setTimeout(() => stop.abort(new Error(`not done within ${LIMIT_SECONDS} s`)), LIMIT_SECONDS * 1000)
+const overdue = new AbortController()
+const signal = AbortSignal.any([abortOnSignal(), overdue.signal])
+setTimeout(() => overdue.abort(new Error(`not done within ${LIMIT_SECONDS} s`)), LIMIT_SECONDS * 1000).unref()
 
 const runs = [
   { name: 'deploy', iam: 'ignored', app: 'app.mjs', steps: plainSteps },
@@ -53,7 +51,6 @@ const runs = [
 /** Executes a run in a separate account. Setup errors count as failures. */
 async function run({ name, iam, app, steps }: (typeof runs)[number], executable: string): Promise<readonly Result[]> {
   try {
-    const { signal } = stop
     const site = await openSite({ executable, iam, app, cleanUp, signal })
     const results = await runSteps(name, await steps(site, signal), signal)
     const hasPassed = results.every(({ failure }) => failure === undefined)
@@ -75,7 +72,7 @@ function reportFailure(name: string, error: unknown): readonly Result[] {
 async function main(): Promise<readonly Result[]> {
   // Build first because every run and CDK call reads the handlers from dist/.
   await build()
-  const executable = await findMiniStack(await cleanUp.directory(), stop.signal)
+  const executable = await findMiniStack(await cleanUp.directory(), signal)
 
   // Those runs need OpenTofu, which `.ci/run deploy-terraform` installs.
   const selectedRuns = runs.filter(({ name }) => flags.only?.includes(name) ?? !name.startsWith('terraform'))
@@ -87,6 +84,4 @@ async function main(): Promise<readonly Result[]> {
 
 const results = await main().catch((error: unknown) => reportFailure('start', error))
 await cleanUp.run()
-clearTimeout(limit)
-
-await reportResults(fileURLToPath(import.meta.url), results)
+reportResults(results)

@@ -6,14 +6,15 @@ import { GetFunctionConfigurationCommand, InvokeCommand, LambdaClient } from '@a
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { GetQueueAttributesCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { root } from '../../../scripts/build.mjs'
+import { waitFor } from '../../../scripts/support/poll.js'
+import { mustSucceed, getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
+import type { Step } from '../../../scripts/support/steps.js'
 import type { FaultReport } from '../../../src/local/faults/rules.js'
 import { REGION } from '../../../src/local/protocol/service-call.js'
 import { scramVerifier } from '../../../src/store/postgres/scram.js'
 import { TICK_SECONDS, type Queue } from './account.js'
 import { credentials, environmentName } from './cdk.js'
-import { mustSucceed, getSanitizedEnvironment, runProgram } from './program.js'
 import type { Site } from './site.js'
-import { until, type Step } from './steps.js'
 
 /** The first release with this example. Teams copied it, so it must keep working with this build. */
 const FIRST_EXAMPLE = '12c022e5'
@@ -133,8 +134,10 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
 
         const response = await putOrder()
         assert.match(response, /^201 /)
-        await until('a change of the stock', TICK_SECONDS, signal, async () =>
-          (await readAvailableStock()) === '100' ? undefined : true,
+        await waitFor(
+          'a change of the stock',
+          { seconds: TICK_SECONDS, signal },
+          async () => (await readAvailableStock()) !== '100',
         )
 
         const hits = (await callFaultsApi()).rules.map((rule) => rule.hits)
@@ -151,12 +154,12 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
 
         const QueueUrl = await getPhysicalId('AWS::SQS::Queue', 'StockQueue')
         await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: await account.received(copies, orderId) }))
-        await until('an empty queue', TICK_SECONDS, signal, async () => {
+        await waitFor('an empty queue', { seconds: TICK_SECONDS, signal }, async () => {
           const { Attributes = {} } = await sqs.send(
             new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ['All'] }),
           )
           const counts = [Attributes.ApproximateNumberOfMessages, Attributes.ApproximateNumberOfMessagesNotVisible]
-          return counts.every((count) => count === '0') ? true : undefined
+          return counts.every((count) => count === '0')
         })
 
         assert.equal(await readAvailableStock(), '98')
@@ -168,7 +171,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       async check() {
         const count = async (rows: string) => (await site.row(`SELECT count(*)::text AS count FROM ${rows}`))['count']
         assert.equal(await count("outbox.inbox_events WHERE event_id = 'old'"), '0')
-        await until('a pick', TICK_SECONDS, signal, async () => ((await count('picks')) === '1' ? true : undefined))
+        await waitFor('a pick', { seconds: TICK_SECONDS, signal }, async () => (await count('picks')) === '1')
         return '1 pick'
       },
     },

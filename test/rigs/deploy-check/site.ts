@@ -3,13 +3,15 @@ import { ExecuteStatementCommand, RDSDataClient, type SqlParameter } from '@aws-
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import type { CleanUp } from '../../../scripts/support/cleanup.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
+import { mustSucceed, getSanitizedEnvironment, runProgram, type Program } from '../../../scripts/support/program.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { resolveBuiltFile } from '../../../src/local/lambda/package-root.js'
 import { startLocalStack, type LocalStackDescription } from '../../../src/local/stack.js'
 import { openAccount, type Account } from './account.js'
 import { createCdk, credentials, type Cdk, type CdkOptions } from './cdk.js'
-import { freePort, startMiniStack } from './ministack.js'
-import { type CleanUp, mustSucceed, getSanitizedEnvironment, runProgram, type Program } from './program.js'
+import { startMiniStack } from './ministack.js'
 
 /** The service's database. The local stack always installs its own outbox, which is in another database. */
 const DATABASE = 'shop'
@@ -48,7 +50,7 @@ export interface SiteOptions {
 
 export async function openSite({ executable, iam, app, cleanUp, signal }: SiteOptions): Promise<Site> {
   const directory = await cleanUp.directory()
-  const port = await freePort()
+  const port = await pickFreePort()
   const local = await startLocalStack({
     port: 0,
     relays: 0,

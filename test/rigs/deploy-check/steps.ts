@@ -1,64 +1,11 @@
-/** One check in a run. Returns a short summary of its evidence, or throws if it fails. */
-export interface Step {
-  readonly name: string
-  check(): Promise<string>
-  /** Later steps depend on this one and count as failed if it fails. */
-  readonly onFailure?: 'ends-the-run'
-}
+// The account check imports these until it moves to scripts/.
+import { waitFor } from '../../../scripts/support/poll.js'
 
-export interface Result {
-  readonly name: string
-  /** It is undefined if the step passed. */
-  readonly failure: string | undefined
-}
+export { getFailureMessage } from '../../../scripts/support/failure.js'
 
-/** Runs the steps in order and prints a line for each. */
-export async function runSteps(run: string, steps: readonly Step[], signal: AbortSignal): Promise<readonly Result[]> {
-  const results: Result[] = []
-  let failedStep: string | undefined
-  for (const step of steps) {
-    const name = `${run}: ${step.name}`
-    const startedAt = performance.now()
-    const print = (state: string, text: string) =>
-      console.log(`${state.padEnd(6)} ${name} (${((performance.now() - startedAt) / 1000).toFixed(0)} s): ${text}`)
-    try {
-      if (failedStep !== undefined) {
-        throw new Error(`not reached, because this failed: ${failedStep}`)
-      }
-      signal.throwIfAborted()
-      print('ok', await step.check())
-      results.push({ name, failure: undefined })
-    } catch (error) {
-      const failure = getFailureMessage(error)
-      print('FAILED', failure)
-      results.push({ name, failure })
-      if (step.onFailure === 'ends-the-run') {
-        failedStep ??= step.name
-      }
-    }
-  }
-  return results
-}
-
-export const getFailureMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error))
-
-/** Calls `poll` until it returns a value. `description` appears in the timeout error. */
-export async function until<Found>(
+export const until = <Found>(
   description: string,
   seconds: number,
   signal: AbortSignal,
   poll: () => Promise<Found | undefined>,
-): Promise<Found> {
-  const giveUpAt = performance.now() + seconds * 1000
-  for (;;) {
-    signal.throwIfAborted()
-    const found = await poll()
-    if (found !== undefined) {
-      return found
-    }
-    if (performance.now() > giveUpAt) {
-      throw new Error(`${description}: not within ${seconds} s`)
-    }
-    await new Promise((resolve) => setTimeout(resolve, 500))
-  }
-}
+): Promise<Found> => waitFor(description, { seconds, signal, intervalMs: 500 }, poll)

@@ -10,11 +10,11 @@ import {
   UpdateFunctionCodeCommand,
 } from '@aws-sdk/client-lambda'
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import type { Step } from '../../../scripts/support/steps.js'
 import { REGION } from '../../../src/local/protocol/service-call.js'
 import type { Login } from '../../../src/secrets/login.js'
 import { credentials } from './cdk.js'
 import type { Site } from './site.js'
-import type { Step } from './steps.js'
 import { openTerraform, ordersQueue } from './terraform.js'
 
 /** Apply, relay, fail, update, destroy. */

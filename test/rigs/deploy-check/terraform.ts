@@ -1,9 +1,10 @@
 import assert from 'node:assert'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { tail } from '../../../scripts/support/failure.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
 import { REGION } from '../../../src/local/protocol/service-call.js'
 import { MODULE_SOURCE, openWorkspace } from '../../terraform/support/workspace.js'
-import { mustSucceed, tail } from './program.js'
 import type { Site } from './site.js'
 
 /** A root module with an `orders` queue and one instance of the outbox module. */

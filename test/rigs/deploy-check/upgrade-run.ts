@@ -1,5 +1,8 @@
 import assert from 'node:assert'
 import path from 'node:path'
+import { waitFor } from '../../../scripts/support/poll.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
+import type { Step } from '../../../scripts/support/steps.js'
 import { relayVersion } from '../../../src/core/model/version.js'
 import { schemaVersion as currentSchemaVersion } from '../../../src/store/shared/check-schema.js'
 import { findBrokenFacts, type Facts } from '../releases/baseline/facts.js'
@@ -7,9 +10,7 @@ import { readStatefulResources, STATEFUL_RESOURCES } from '../releases/baseline/
 import { buildRelease } from '../releases/build-release.js'
 import { TICK_SECONDS, type Queue } from './account.js'
 import { environmentName } from './cdk.js'
-import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { until, type Step } from './steps.js'
 
 const STACK = 'outbox-relay-orders'
 
@@ -68,9 +69,9 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       onFailure: 'ends-the-run',
       async check() {
         deliveredId = await site.write('OrderPlaced')
-        await until('its delivery', TICK_SECONDS, signal, async () => {
+        await waitFor('its delivery', { seconds: TICK_SECONDS, signal }, async () => {
           const { queued } = await site.row('SELECT count(*)::text AS queued FROM outbox.queue')
-          return queued === '0' ? true : undefined
+          return queued === '0'
         })
 
         const { id } = await site.row(`
@@ -114,9 +115,9 @@ async function upgradeSteps(release: string, site: Site, signal: AbortSignal): P
       name: 'the schedule invokes the upgraded relay at least twice',
       async check() {
         // A pass lasts longer than one tick and less than two.
-        await until(`two passes of ${relayVersion}`, 2 * TICK_SECONDS, signal, async () => {
+        await waitFor(`two passes of ${relayVersion}`, { seconds: 2 * TICK_SECONDS, signal }, async () => {
           const sql = "SELECT count(*) AS passes FROM outbox.passes WHERE kind = 'relay' AND version = :relayVersion"
-          return Number((await site.row(sql, { relayVersion }))['passes']) >= 2 ? true : undefined
+          return Number((await site.row(sql, { relayVersion }))['passes']) >= 2
         })
         return relayVersion
       },

@@ -2,14 +2,14 @@
 // `npx tsx test/rigs/deploy-check/with-ministack.ts npx vitest run ...`. The endpoint is passed in
 // OUTBOX_TEST_AWS_ENDPOINT. MiniStack is installed temporarily unless OUTBOX_MINISTACK is set.
 import { spawn } from 'node:child_process'
-import { CleanUp } from './program.js'
-import { findMiniStack, freePort, startMiniStack } from './ministack.js'
+import { CleanUp, abortOnSignal } from '../../../scripts/support/cleanup.js'
+import { getFailureMessage } from '../../../scripts/support/failure.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
+import { recordResults } from '../../../scripts/support/results.js'
+import { findMiniStack, startMiniStack } from './ministack.js'
 
 const cleanUp = new CleanUp()
-const stop = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
-}
+const signal = abortOnSignal()
 
 try {
   const [command, ...args] = process.argv.slice(2)
@@ -18,13 +18,13 @@ try {
   }
 
   const directory = await cleanUp.directory()
-  const executable = await findMiniStack(directory, stop.signal)
+  const executable = await findMiniStack(directory, signal)
   const { endpoint } = await startMiniStack({
     executable,
     directory,
-    port: await freePort(),
+    port: await pickFreePort(),
     cleanUp,
-    signal: stop.signal,
+    signal,
   })
 
   process.exitCode = await new Promise<number>((resolve) => {
@@ -32,7 +32,7 @@ try {
       stdio: 'inherit',
       env: { ...process.env, OUTBOX_TEST_AWS_ENDPOINT: endpoint },
     })
-    stop.signal.addEventListener('abort', () => child.kill())
+    signal.addEventListener('abort', () => child.kill())
     child.once('error', (error) => {
       console.error(`${command}: ${error.message}`)
       resolve(1)
@@ -40,8 +40,8 @@ try {
     child.once('exit', (code) => resolve(code ?? 1))
   })
 } catch (error) {
-  console.error(error instanceof Error ? error.message : String(error))
-  process.exitCode = 1
+  console.error(getFailureMessage(error))
+  recordResults([{ name: 'start', failure: getFailureMessage(error) }])
 } finally {
   await cleanUp.run()
 }

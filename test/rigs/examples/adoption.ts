@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { type BenchTools, withTools } from '../tools.js'
+import { type RunTools, withTools } from '../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { runCli } from '../../../src/cli/main.js'
 import { startMysql } from '../../../src/local/mysql/server.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
@@ -86,16 +86,13 @@ export function checkAdoption(name: string, example: OwnTableExample): Promise<v
     ]
     const relay = startProgram({ command: [process.execPath, ...relayCommand] }, tools)
 
-    const until = async (description: string, isDone: () => Promise<boolean>): Promise<void> => {
-      const deadlineMs = Date.now() + 300_000
-      while (!(await isDone())) {
+    const until = (description: string, isDone: () => Promise<boolean>): Promise<true> =>
+      waitFor(description, { seconds: 300 }, () => {
         for (const program of [...writers, relay]) {
           program.assertNotFailed()
         }
-        assert(Date.now() < deadlineMs, `timed out waiting for ${description}`)
-        await sleep(100)
-      }
-    }
+        return isDone()
+      })
     const count = async (table: string): Promise<number> =>
       Number((await database.query<{ n: unknown }>(`SELECT COUNT(*) AS n FROM ${table}`))[0]?.n)
 
@@ -183,7 +180,7 @@ interface Program {
   finish(): Promise<void>
 }
 
-function startProgram({ command: [program, ...args], environment }: Writer, tools: BenchTools): Program {
+function startProgram({ command: [program, ...args], environment }: Writer, tools: RunTools): Program {
   const child = spawn(program, args, { env: { ...process.env, ...environment } })
   const closed = once(child, 'close')
   let output = ''

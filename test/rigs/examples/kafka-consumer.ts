@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
+import { withTools } from '../../../scripts/support/cleanup.js'
 import { loadClient } from '../../../src/destinations/kafka/client.js'
 import { startLocalStack } from '../../../src/local/stack.js'
 import { startKafka } from '../../support/destinations/kafka.js'
-import { withTools } from '../tools.js'
 
 /** Runs a consumer of the `orders` topic until `signal` aborts. */
 export type KafkaConsumer = (databaseUrl: URL, bootstrapServers: string, signal: AbortSignal) => Promise<void>

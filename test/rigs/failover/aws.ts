@@ -1,4 +1,5 @@
 import { DeleteMessageBatchCommand, type SQSClient } from '@aws-sdk/client-sqs'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { createDataApiDatabase } from '../../../src/client/drivers/data-api.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import type { DataApiDatabase } from '../../../src/db/data-api/database.js'
@@ -6,7 +7,6 @@ import { queueArn } from '../../../src/local/config/resources.js'
 import { createDataApi } from '../../../src/local/data-api/data-api.js'
 import { loginSecretArn, RESOURCE_ARN } from '../../../src/local/setup/database.js'
 import { receiveQueueMessages, sdkOptions, startTestServices } from '../../support/local-stack/local-services.js'
-import type { BenchTools } from '../tools.js'
 import type { Database } from './database.js'
 import { RELAY_LOGIN } from './relays.js'
 import type { Destination } from './scenario.js'
@@ -24,7 +24,7 @@ const QUEUE_NAME = 'queue'
 const SEND_LATENCY_MS = 100
 
 /** Starts the local SQS, and a local Data API that connects to the database's endpoint. */
-export async function startLocalAws(database: Database, tools: BenchTools): Promise<LocalAws> {
+export async function startLocalAws(database: Database, tools: RunTools): Promise<LocalAws> {
   const { engine, superuser } = database.primary
   const secrets = {
     [loginSecretArn('owner')]: JSON.stringify({ username: superuser.user, password: superuser.password }),

@@ -1,12 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { createPool } from 'mysql2/promise'
 import pg from 'pg'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import * as mysqlClient from '../../../src/client/drivers/mysql2.js'
 import * as pgClient from '../../../src/client/drivers/pg.js'
 import type { HandleOptions } from '../../../src/client/inbox/inbox.js'
 import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
 import { Arrivals, entryName } from '../ledger/ledger.js'
-import type { BenchTools } from '../tools.js'
 import type { Database } from './database.js'
 import { DESTINATION, type Destination } from './scenario.js'
 
@@ -35,7 +35,7 @@ export class Consumer {
     return this.#unapplied.length === 0
   }
 
-  start(destination: Destination, database: Database, tools: BenchTools): void {
+  start(destination: Destination, database: Database, tools: RunTools): void {
     const handle = createHandler(database, tools)
     const loops = [this.#repeat(() => this.#receive(destination)), this.#repeat(() => this.#applyNext(handle))]
     tools.atEnd(() => {
@@ -82,7 +82,7 @@ export class Consumer {
   }
 }
 
-function createHandler({ primary, url }: Database, tools: BenchTools): Handler {
+function createHandler({ primary, url }: Database, tools: RunTools): Handler {
   const applySql = ({ id }: ReceivedEvent): string =>
     `INSERT INTO chaos.applied (entry, replay_id) VALUES ('${entryName(id, DESTINATION)}', '')`
 

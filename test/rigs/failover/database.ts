@@ -1,9 +1,9 @@
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { startMysql, type LocalMysql } from '../../../src/local/mysql/server.js'
 import { startPostgres, type LocalPostgres, type PostgresOptions } from '../../../src/local/postgres/server.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { startTcpProxy, type TcpProxy } from '../../support/network/tcp-proxy.js'
 import { chaosSql } from '../chaos/engine/sql.js'
-import type { BenchTools } from '../tools.js'
 
 export type DatabaseServer = LocalPostgres | LocalMysql
 
@@ -18,7 +18,7 @@ export class Database {
     this.#primary = primary
   }
 
-  static async create(primary: DatabaseServer, tools: BenchTools): Promise<Database> {
+  static async create(primary: DatabaseServer, tools: RunTools): Promise<Database> {
     await createDatabases(primary)
     const endpoint = await startTcpProxy(primary.port)
     tools.atEnd(() => endpoint.stop())
@@ -42,12 +42,12 @@ export class Database {
 }
 
 /** Starts a single server, for scenarios in which the database doesn't fail. */
-export async function startDatabase(engine: EngineName, tools: BenchTools): Promise<Database> {
+export async function startDatabase(engine: EngineName, tools: RunTools): Promise<Database> {
   const server = engine === 'mysql' ? await startMysqlServer(tools) : await startPostgresServer(tools)
   return Database.create(server, tools)
 }
 
-export async function startPostgresServer(tools: BenchTools, options: PostgresOptions = {}): Promise<LocalPostgres> {
+export async function startPostgresServer(tools: RunTools, options: PostgresOptions = {}): Promise<LocalPostgres> {
   const server = await startPostgres({
     ...options,
     binDirectory: process.env['OUTBOX_POSTGRES_BIN'],
@@ -58,14 +58,14 @@ export async function startPostgresServer(tools: BenchTools, options: PostgresOp
   return server
 }
 
-export async function startMysqlServer(tools: BenchTools, settings: readonly string[] = []): Promise<LocalMysql> {
+export async function startMysqlServer(tools: RunTools, settings: readonly string[] = []): Promise<LocalMysql> {
   const server = await startMysql({ settings })
   killAtEnd(server, tools)
   return server
 }
 
 /** A graceful shutdown would never finish on a server that's frozen or waiting for its replica. */
-function killAtEnd(server: DatabaseServer, tools: BenchTools): void {
+function killAtEnd(server: DatabaseServer, tools: RunTools): void {
   tools.atEnd(() => server.crash().finally(() => server.stop()))
 }
 

@@ -1,10 +1,10 @@
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { RESOURCE_ARN } from '../../../src/local/setup/database.js'
 import { chaosSql } from '../chaos/engine/sql.js'
 import type { Fleet } from '../chaos/fleet.js'
 import { LambdaFleet } from '../chaos/lambda-fleet.js'
 import { ProcessFleet } from '../chaos/process-fleet.js'
-import type { BenchTools } from '../tools.js'
 import { queryServer, type Database } from './database.js'
 
 export const RELAY_LOGIN = { username: 'failover_relay', password: 'failover' }
@@ -29,7 +29,7 @@ export interface Relays {
   install(): Promise<void>
 }
 
-export async function prepareRelays(options: RelaysOptions, tools: BenchTools): Promise<Relays> {
+export async function prepareRelays(options: RelaysOptions, tools: RunTools): Promise<Relays> {
   const { runtime, database, awsEndpoint: endpoint, config, log } = options
   const databaseName = database.primary.databases('outbox').functions
   const relayUrl = Object.assign(new URL(database.url), RELAY_LOGIN, { pathname: databaseName })

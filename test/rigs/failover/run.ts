@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { runScript } from '../chaos/script.js'
-import type { BenchTools } from '../tools.js'
 import { brokerScenarios } from './brokers/scenarios.js'
 import { databaseScenarios } from './databases/scenarios.js'
 import type { Scenario, ScenarioResult } from './scenario.js'
@@ -22,7 +22,7 @@ function selectScenarios(prefixes: readonly string[]): readonly Scenario[] {
 }
 
 /** Runs a scenario and stops its servers. An error fails only this scenario. */
-async function runScenario(scenario: Scenario, tools: BenchTools): Promise<ScenarioResult> {
+async function runScenario(scenario: Scenario, tools: RunTools): Promise<ScenarioResult> {
   const actions: (() => Promise<unknown>)[] = []
   const cleanUp = async (): Promise<void> => {
     while (actions.length > 0) {

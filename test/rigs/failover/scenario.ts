@@ -1,13 +1,13 @@
+import type { RunTools } from '../../../scripts/support/cleanup.js'
 import type { DestinationConfig } from '../../../src/destinations/kinds.js'
 import type { ScriptResult } from '../chaos/script.js'
-import type { BenchTools } from '../tools.js'
 
 export type ScenarioResult = ScriptResult
 
 export interface Scenario {
   readonly name: string
   /** Starts the servers, injects the faults and checks the result. Cleanup actions run before the next scenario. */
-  run(tools: BenchTools): Promise<ScenarioResult>
+  run(tools: RunTools): Promise<ScenarioResult>
 }
 
 /** The name of the relays' only destination. */

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { waitOrWarn } from '../../../scripts/support/poll.js'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { chaosSql } from '../chaos/engine/sql.js'
 import { chaosDatabase, readDatabase, type CommittedEvent } from '../chaos/evidence.js'
-import { waitFor } from '../chaos/script.js'
-import type { BenchTools } from '../tools.js'
 import { startLocalAws } from './aws.js'
 import { checkEvidence } from './checker.js'
 import { runCli } from './cli.js'
@@ -36,7 +36,7 @@ export interface RecoveryOptions {
 }
 
 /** Installs the outbox, and starts two relays, the writers and the consumer. Resolves when events are arriving. */
-export async function startTraffic(options: TrafficOptions, tools: BenchTools): Promise<Traffic> {
+export async function startTraffic(options: TrafficOptions, tools: RunTools): Promise<Traffic> {
   const { database, runtime = 'process', relay = {} } = options
   const log = (line: string): void => {
     options.log?.(line)
@@ -92,7 +92,7 @@ export class Traffic {
 
   constructor(
     private readonly parts: TrafficParts,
-    private readonly tools: BenchTools,
+    private readonly tools: RunTools,
   ) {}
 
   get relays(): Relays {
@@ -125,7 +125,7 @@ export class Traffic {
 
   /** Waits until the consumer has applied everything that it received. */
   waitForConsumer(): Promise<void> {
-    return waitFor('the consumer', LIMIT_SECONDS, () => this.parts.consumer.isIdle)
+    return waitOrWarn('the consumer', LIMIT_SECONDS, () => this.parts.consumer.isIdle)
   }
 
   async warmUp(): Promise<void> {
@@ -158,10 +158,12 @@ export class Traffic {
   async finish(): Promise<ScenarioResult> {
     const { writers, consumer, relays } = this.parts
     await writers.stop()
-    await waitFor('an empty queue', LIMIT_SECONDS, async () => (await this.#countQueued()) === 0)
+    await waitOrWarn('an empty queue', LIMIT_SECONDS, async () => (await this.#countQueued()) === 0)
 
     const { committed: written } = await this.#readDatabase()
-    await waitFor('the last messages', LIMIT_SECONDS / 2, () => written.every(({ id }) => consumer.receivedIds.has(id)))
+    await waitOrWarn('the last messages', LIMIT_SECONDS / 2, () =>
+      written.every(({ id }) => consumer.receivedIds.has(id)),
+    )
     await this.waitForConsumer()
 
     const { committed, applied, settled } = await this.#readDatabase()

@@ -1,10 +1,8 @@
 // Simulates the synthesized IAM policies against the requests that they must allow and deny. Makes no AWS calls.
 //   .ci/run iam
 import assert from 'node:assert'
-import { fileURLToPath } from 'node:url'
-import { CleanUp } from '../deploy-check/program.js'
-import { reportResults } from '../deploy-check/report.js'
-import { runSteps, type Step } from '../deploy-check/steps.js'
+import type { Step } from '../../../scripts/support/steps.js'
+import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { type AppName, apps } from './apps.js'
 import { Deployment } from './deployment.js'
 import { addFunctionRequests } from './function-requests.js'
@@ -16,7 +14,7 @@ import { addServiceRequests } from './service-requests.js'
 import { findWrongDecisions, loadSimulator } from './simulator.js'
 
 const simulator = loadSimulator()
-const cleanUp = new CleanUp()
+const { cleanUp, finish } = await openWorkspace()
 const requestLists = new Map<AppName, RequestList>()
 
 /** Returns a line for each request that the statements decide incorrectly. */
@@ -83,5 +81,4 @@ const steps: readonly Step[] = [
   })),
 ]
 
-const results = await runSteps('iam', steps, new AbortController().signal).finally(() => cleanUp.run())
-await reportResults(fileURLToPath(import.meta.url), results)
+await finish('iam', steps)

@@ -1,6 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http'
 import { REQUEST_MS } from '../../../bench/support/handlers.js'
-import { listen, type BenchTools } from '../tools.js'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { listen } from '../../../scripts/support/ports.js'
 import { judgeLedger, type Arrival, type LedgerVerdict } from './ledger.js'
 
 /** `crash` kills the relay that sent the request. `drop-reply` accepts the messages, and then cuts the connection. */
@@ -45,7 +46,7 @@ export class LedgerSink {
   }
 
   /** Returns its URL. */
-  async listen(tools: BenchTools): Promise<string> {
+  async listen(tools: RunTools): Promise<string> {
     const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
       let body = ''
       request.setEncoding('latin1').on('data', (chunk: string) => (body += chunk))

@@ -1,11 +1,10 @@
 // Building the handlers and starting MySQL take longer than most killers. Sandboxes therefore only build when needed
 // and share one MySQL server among their mutants.
-import { chmod, cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
+import type { CleanUp } from '../../../scripts/support/cleanup.js'
 import { startMysql } from '../../../src/local/mysql/server.js'
-import type { CleanUp } from '../deploy-check/program.js'
 import { mutated, resolveTestProject, getTestFolder, type Mutant } from './mutant.js'
 
 const NOT_COPIED = new Set(['node_modules', 'dist', 'cdk.out', 'coverage', '.git'])
@@ -18,11 +17,7 @@ interface Checkout {
 }
 
 async function copyCheckout(root: string, cleanUp: CleanUp): Promise<Checkout> {
-  const directory = await mkdtemp(path.join(tmpdir(), 'outbox-mutants-'))
-  cleanUp.add(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }))
-  // Under root, PostgreSQL runs as another user that needs access to the directory.
-  await chmod(directory, 0o755)
-
+  const directory = await cleanUp.directory()
   await cp(root, directory, { recursive: true, filter: (source) => !NOT_COPIED.has(path.relative(root, source)) })
   await symlink(path.join(root, 'node_modules'), path.join(directory, 'node_modules'))
   // The upgrade tests build earlier releases from the history.

@@ -1,6 +1,7 @@
 import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { getSanitizedEnvironment, runProgram, tail } from '../deploy-check/program.js'
+import { tail } from '../../../scripts/support/failure.js'
+import { getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
 import { resolveTestProject, type Killer, type Mutant } from './mutant.js'
 
 /** Some model mutants need more plans than CI runs. Skip shrinking because the plan isn't reported. */
@@ -35,12 +36,13 @@ export interface TestRunOptions {
   /** Additional environment variables for test setup. */
   readonly environment: Readonly<Record<string, string>>
   /** The timeout for the entire run. */
-  readonly limitMs: number
+  readonly limitSeconds: number
   readonly signal: AbortSignal
 }
 
 /** Runs only the killers for these mutants, skipping other tests in the same files. */
-export async function runTests({ directory, mutants, environment, limitMs, signal }: TestRunOptions): Promise<TestRun> {
+export async function runTests(options: TestRunOptions): Promise<TestRun> {
+  const { directory, mutants, environment, limitSeconds, signal } = options
   const report = path.join(directory, 'mutants-report.json')
   await rm(report, { force: true })
 
@@ -63,13 +65,10 @@ export async function runTests({ directory, mutants, environment, limitMs, signa
     {
       cwd: directory,
       env: { ...getSanitizedEnvironment(), ...environment, ...MODEL_SAMPLE, OUTBOX_TEST_RESULTS: report },
-      logFile: path.join(directory, 'mutants.log'),
-      signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
+      signal,
+      limitSeconds,
     },
-  ).catch((error: unknown) => {
-    signal.throwIfAborted()
-    throw error
-  })
+  )
 
   signal.throwIfAborted()
   return readReport(await readFile(report, 'utf8').catch(() => null), directory, output)

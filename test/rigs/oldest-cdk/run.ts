@@ -7,32 +7,15 @@ import path from 'node:path'
 import { CloudAssembly } from 'aws-cdk-lib/cx-api'
 import { OLDEST_CDK } from '../../../lib/shared/cdk-version.js'
 import manifest from '../../../package.json' with { type: 'json' }
-import { CleanUp, mustSucceed, getSanitizedEnvironment, runProgram } from '../deploy-check/program.js'
-import { runSteps, type Step } from '../deploy-check/steps.js'
+import type { Step } from '../../../scripts/support/steps.js'
+import { openWorkspace } from '../../../scripts/support/workspace.js'
 
 /** The oldest version that the oldest CDK supports. */
 const OLDEST_CONSTRUCTS = '10.0.0'
 const APP = path.resolve('test/rigs/oldest-cdk/app.ts')
 
-const cleanUp = new CleanUp()
-const stop = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
-}
-const directory = await cleanUp.directory()
+const { directory, run, finish } = await openWorkspace()
 const project = path.join(directory, 'project')
-
-async function run(cwd: string, [command = '', ...args]: readonly string[], variables = {}): Promise<string> {
-  const env = { ...getSanitizedEnvironment(), AWS_EC2_METADATA_DISABLED: 'true', ...variables }
-  const result = await runProgram(command, args, {
-    cwd,
-    env,
-    logFile: path.join(directory, 'log'),
-    signal: stop.signal,
-  })
-  mustSucceed(result)
-  return result.output
-}
 
 interface SynthesizedStack {
   readonly resources: Record<string, { Properties?: object }>
@@ -158,12 +141,9 @@ const steps: readonly Step[] = [
         try { new OutboxRelayStack(undefined, 'shop', { config }) } catch (error) { console.log(error.message) }`
       const printed = await run(project, [process.execPath, '--input-type=commonjs', '--eval', program])
       assert.match(printed, /^aws-cdk-lib is [\d.]+, but cluster\.create needs 2\.276\.0 or later/m)
-      return printed.trim()
+      return printed
     },
   },
 ]
 
-const results = await runSteps('oldest-cdk', steps, stop.signal).finally(() => cleanUp.run())
-const failed = results.filter(({ failure }) => failure !== undefined).length
-console.log(`${results.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+await finish('oldest-cdk', steps)

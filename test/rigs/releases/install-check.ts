@@ -10,8 +10,8 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import manifest from '../../../package.json' with { type: 'json' }
-import { CleanUp, mustSucceed, getSanitizedEnvironment, runProgram } from '../deploy-check/program.js'
-import { runSteps, type Step } from '../deploy-check/steps.js'
+import type { Step } from '../../../scripts/support/steps.js'
+import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { readManifest } from './baseline/built-package.js'
 
 const INSTALL_COMMANDS: Readonly<Record<string, readonly string[]>> = {
@@ -29,25 +29,8 @@ const install = INSTALL_COMMANDS[flags.manager] ?? []
 assert(install.length, `--manager is "${flags.manager}". It must be npm or pnpm.`)
 const checkout = path.resolve(flags.checkout)
 
-const cleanUp = new CleanUp()
-const stop = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
-}
-const directory = await cleanUp.directory()
+const { directory, cleanUp, run, finish } = await openWorkspace()
 const projects = { tarball: path.join(directory, 'tarball'), git: path.join(directory, 'git') }
-
-async function run(cwd: string, [command = '', ...args]: readonly string[]): Promise<string> {
-  const env = { ...getSanitizedEnvironment(), AWS_EC2_METADATA_DISABLED: 'true' }
-  const result = await runProgram(command, args, {
-    cwd,
-    env,
-    logFile: path.join(directory, 'log'),
-    signal: stop.signal,
-  })
-  mustSucceed(result)
-  return result.output.trim()
-}
 
 function pinVersions(...names: readonly (keyof typeof manifest.devDependencies)[]): string[] {
   return names.map((name) => `${name}@${manifest.devDependencies[name]}`)
@@ -217,8 +200,4 @@ const steps: readonly Step[] = [
   })),
 ]
 
-const results = await runSteps(flags.manager, steps, stop.signal)
-await cleanUp.run()
-const failed = results.filter(({ failure }) => failure !== undefined).length
-console.log(`${results.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+await finish(flags.manager, steps)

@@ -7,8 +7,8 @@ import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root } from '../../../scripts/build.mjs'
-import { CleanUp, mustSucceed, getSanitizedEnvironment, runProgram } from '../deploy-check/program.js'
-import { runSteps, type Step } from '../deploy-check/steps.js'
+import type { Step } from '../../../scripts/support/steps.js'
+import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { findCodeBlocks } from '../../support/manual/code-blocks.js'
 
 const TOOLCHAINS = [
@@ -17,37 +17,20 @@ const TOOLCHAINS = [
 ] as const
 type Toolchain = (typeof TOOLCHAINS)[number]
 
-const cleanUp = new CleanUp()
-const stop = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
-}
-const directory = await cleanUp.directory()
+const { directory, run, finish } = await openWorkspace()
 const getFolder = (name: string, { npm }: Toolchain): string => path.join(directory, `${name}-${npm}`)
 
 /** Runs a shell script, using the toolchain's `node` and `npm` if specified. */
-async function runShell(cwd: string, script: string, toolchain?: Toolchain): Promise<string> {
+function runShell(cwd: string, script: string, toolchain?: Toolchain): Promise<string> {
   // `npm run` and `npx` pass their own npm's settings on.
-  const inherited = Object.entries(getSanitizedEnvironment()).filter(
-    ([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name),
-  )
+  const npmSettings = Object.keys(process.env).filter((name) => /^npm_(?!config_(registry|cache)$)/.test(name))
   const tools = toolchain === undefined ? [] : [path.join(getFolder('tools', toolchain), 'node_modules/.bin')]
-  const env = {
-    ...Object.fromEntries(inherited),
+  return run(cwd, ['sh', '-ec', script], {
+    ...Object.fromEntries(npmSettings.map((name) => [name, undefined])),
     PATH: [...tools, process.env['PATH']].join(path.delimiter),
-    AWS_EC2_METADATA_DISABLED: 'true',
     NO_COLOR: '1',
     npm_config_audit: 'false',
-  }
-
-  const result = await runProgram('sh', ['-ec', script], {
-    cwd,
-    env,
-    logFile: path.join(directory, 'log'),
-    signal: stop.signal,
   })
-  mustSucceed(result)
-  return result.output.trim()
 }
 
 async function createProject(folder: string, manifest: object = {}): Promise<string> {
@@ -108,8 +91,4 @@ function buildSteps(toolchain: Toolchain): readonly Step[] {
   ]
 }
 
-const results = await runSteps('npm', TOOLCHAINS.flatMap(buildSteps), stop.signal)
-await cleanUp.run()
-const failed = results.filter(({ failure }) => failure !== undefined).length
-console.log(`${results.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+await finish('npm', TOOLCHAINS.flatMap(buildSteps))

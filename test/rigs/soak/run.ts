@@ -3,10 +3,11 @@ import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { percentile } from '../../../bench/support/statistics.js'
-import type { BenchTools } from '../tools.js'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { waitOrWarn } from '../../../scripts/support/poll.js'
 import { engineNames, holdSnapshot } from '../chaos/engine/sql.js'
 import { oneOf, wholeNumber } from '../chaos/options.js'
-import { runScript, waitFor, type ScriptResult } from '../chaos/script.js'
+import { runScript, type ScriptResult } from '../chaos/script.js'
 import { judgeLedger, type LedgerEntry } from '../ledger/ledger.js'
 import { LedgerSink } from '../ledger/sink.js'
 import { runtimes, type Usage } from './runtimes.js'
@@ -51,7 +52,7 @@ function readOptions() {
   }
 }
 
-async function soak(options: SoakOptions, tools: BenchTools): Promise<ScriptResult> {
+async function soak(options: SoakOptions, tools: RunTools): Promise<ScriptResult> {
   const { engine, rate, minutes, keys, maxWaitSeconds } = options
   const events = rate * minutes * 60
   const sink = new LedgerSink(events, keys)
@@ -138,7 +139,7 @@ async function soak(options: SoakOptions, tools: BenchTools): Promise<ScriptResu
   }
 
   const [writtenPerSecond] = await Promise.all([write(), watch()])
-  await waitFor('the last events', DRAIN_SECONDS, () => sink.arrived === events)
+  await waitOrWarn('the last events', DRAIN_SECONDS, () => sink.arrived === events)
   await releaseSnapshot?.()
 
   const ledger = judgeLedger(entries(), { untilMs: performance.now() })

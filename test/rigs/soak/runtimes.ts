@@ -1,7 +1,7 @@
 import { startDeployment } from '../../../bench/support/deployment.js'
-import type { BenchTools } from '../tools.js'
-import { until } from '../../../bench/support/stack.js'
 import { build } from '../../../scripts/build.mjs'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { queueArn } from '../../../src/local/config/resources.js'
 import { startMysql } from '../../../src/local/mysql/server.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
@@ -42,7 +42,7 @@ const EVENTS_PER_CRASH = 100_000
 const FAULT_RATE = 0.002
 
 /** Starts one `outbox run` with the default settings, and a retention so short that cleanup has work. */
-async function startProcess(engine: EngineName, sink: LedgerSink, tools: BenchTools): Promise<Relays> {
+async function startProcess(engine: EngineName, sink: LedgerSink, tools: RunTools): Promise<Relays> {
   await build()
   const server = await (engine === 'mysql'
     ? startMysql()
@@ -80,7 +80,7 @@ async function startProcess(engine: EngineName, sink: LedgerSink, tools: BenchTo
   await fleet.migrate(databaseUrl)
   await database.query(chaosSql[engine].createUser('soak', 'soak', 'outbox_relay, outbox_cleanup, outbox_monitor'))
   fleet.start()
-  await until('the first relay pass', 180, async () => {
+  await waitFor('the first relay pass', { seconds: 180 }, async () => {
     if (fleet.crashes.length > 0) {
       throw new Error(fleet.crashes[0])
     }
@@ -100,7 +100,7 @@ async function startProcess(engine: EngineName, sink: LedgerSink, tools: BenchTo
 }
 
 /** Starts a default deployment with relay crashes and failing calls. The rate must be high enough to start helpers. */
-async function startLambdas(engine: EngineName, sink: LedgerSink, tools: BenchTools): Promise<Relays> {
+async function startLambdas(engine: EngineName, sink: LedgerSink, tools: RunTools): Promise<Relays> {
   const { stack, database, logged, killRelay } = await startDeployment(tools, sink, { engine })
   let crashes = 0
   sink.react = (): Reaction => {

@@ -5,21 +5,17 @@ import assert from 'node:assert/strict'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import manifest from '../../../package.json' with { type: 'json' }
+import type { Step } from '../../../scripts/support/steps.js'
+import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { startLocalStack } from '../../../src/local/stack.js'
-import { CleanUp, getSanitizedEnvironment, mustSucceed, runProgram } from '../deploy-check/program.js'
-import { runSteps, type Step } from '../deploy-check/steps.js'
 
 /** The other entry points can't be bundled, or always require their library. */
 const ENTRY_POINTS = ['data-api', 'inbox', 'mysql2', 'pg', 'prisma', 'sql', 'testing', 'writer']
 const FORMATS = ['mjs', 'cjs'] as const
 type Format = (typeof FORMATS)[number]
 
-const cleanUp = new CleanUp()
-const stop = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
-}
-const directory = await cleanUp.directory()
+process.env['DO_NOT_TRACK'] = '1'
+const { directory, cleanUp, run, finish } = await openWorkspace()
 const project = path.join(directory, 'project')
 
 const stack = await startLocalStack({
@@ -31,14 +27,6 @@ cleanUp.add(() => stack.stop())
 const { resourceArn: clusterArn, secretArn, database, databaseUrl } = stack.description
 const queue = { type: 'sqs', queueArn: clusterArn.replace(':rds:', ':sqs:').replace(/cluster:.+/, 'queue') }
 const config = { installation: 'local', cluster: { clusterArn, secretArn, database }, destinations: { queue } }
-
-async function run(cwd: string, [command = '', ...args]: readonly string[], variables = {}): Promise<string> {
-  const env = { ...getSanitizedEnvironment(), AWS_EC2_METADATA_DISABLED: 'true', DO_NOT_TRACK: '1', ...variables }
-  const logFile = path.join(directory, 'log')
-  const result = await runProgram(command, args, { cwd, env, logFile, signal: stop.signal })
-  mustSucceed(result)
-  return result.output
-}
 
 const install = (...packages: readonly string[]): Promise<string> =>
   run(project, ['npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...packages])
@@ -167,7 +155,4 @@ const steps: readonly Step[] = [
   },
 ]
 
-const results = await runSteps('toolchains', steps, stop.signal).finally(() => cleanUp.run())
-const failed = results.filter(({ failure }) => failure !== undefined).length
-console.log(`${results.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+await finish('toolchains', steps)

@@ -1,4 +1,5 @@
 import pg from 'pg'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { startLocalStack, type LocalStack } from '../../../src/local/stack.js'
 
 /** An incident for the console to display, produced by real relays on a real database. */
@@ -108,13 +109,7 @@ export async function startIncident({ delivered = 200 }: { readonly delivered?: 
 const incidentAge = "interval '42 minutes'"
 
 async function waitUntil(query: Incident['query'], sql: string): Promise<void> {
-  for (let attempt = 0; attempt < 300; attempt++) {
-    if ((await query(sql))[0]?.['ok'] === true) {
-      return
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100))
-  }
-  throw new Error(`this did not become true within 30 seconds: ${sql}`)
+  await waitFor(sql, { seconds: 30 }, async () => (await query(sql))[0]?.['ok'] === true)
 }
 
 /** Inserts orders spread over the last hour, with matching timestamps in their IDs. */

@@ -1,6 +1,6 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import pg from 'pg'
 import { afterAll } from 'vitest'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { freshDatabase, type FreshDatabase } from './postgres.js'
 import { blocksBelow } from '../commands/manual-steps.js'
@@ -99,18 +99,8 @@ export const captureSqlState = (call: Promise<unknown>) =>
 // ---- waiting for a named signal -----------------------------------------------------------------------------------
 
 /** Polls until `check` returns a truthy value. */
-export async function eventually<Value>(check: () => Promise<Value>, timeoutMs = 60_000): Promise<Value> {
-  for (const deadlineMs = performance.now() + timeoutMs; ;) {
-    const value = await check()
-    if (value) {
-      return value
-    }
-    if (performance.now() > deadlineMs) {
-      throw new Error(`not within ${timeoutMs} ms`)
-    }
-    await pause(5)
-  }
-}
+export const eventually = <Value>(check: () => Promise<Value>): Promise<Value> =>
+  waitFor(String(check), { seconds: 60, intervalMs: 5 }, check)
 
 // ---- what a call costs --------------------------------------------------------------------------------------------
 

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll } from 'vitest'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 import { resolveServerIdentity, resolveTemporaryRoot } from '../../../src/local/server/identity.js'
-import { freePort } from '../network/free-port.js'
 
 /** Starts the `pgbouncer` on the PATH in transaction mode, in front of one database, until the file's last test. */
 export async function startPgBouncer(
@@ -15,7 +15,7 @@ export async function startPgBouncer(
   const directory = await mkdtemp(path.join(await resolveTemporaryRoot(identity), 'outbox-pgbouncer-'))
   await chmod(directory, 0o777)
 
-  const port = await freePort()
+  const port = await pickFreePort()
   await writeFile(path.join(directory, 'users.txt'), `"${target.username}" "any"\n`)
   // With round robin, consecutive transactions of one client run in different sessions.
   const config = `[databases]

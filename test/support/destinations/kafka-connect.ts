@@ -1,17 +1,17 @@
+import assert from 'node:assert'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { getFailureMessage } from '../../../scripts/support/failure.js'
+import { waitFor } from '../../../scripts/support/poll.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 import type { Connector } from '../../../src/destinations/debezium/connector.js'
 import { startWatchdog } from '../../../src/local/server/watchdog.js'
 import { QUICK_JVM } from './kafka.js'
-
-const TIMEOUT_MS = 240_000
 
 /** Pass these to `startMysql` for a server that Debezium can read, and whose writers can hand events over. */
 export const MYSQL_FOR_DEBEZIUM = [
@@ -53,7 +53,7 @@ export async function startKafkaConnect(
     { pidFile: 'pid', signals: ['SIGKILL', 'SIGKILL'] },
   )
 
-  const address = `http://127.0.0.1:${await freePort()}`
+  const address = `http://127.0.0.1:${await pickFreePort()}`
   const file = join(directory, 'worker.properties')
   await writeFile(file, buildWorkerProperties(bootstrapServers, address, directory))
 
@@ -66,13 +66,10 @@ export async function startKafkaConnect(
   await writeFile(join(directory, 'pid'), `${worker.pid}\n`)
 
   async function waitUntil(description: string, isMet: () => Promise<boolean>): Promise<void> {
-    const giveUpAtMs = Date.now() + TIMEOUT_MS
-    while (!(await isMet())) {
-      if (worker.exitCode !== null || Date.now() > giveUpAtMs) {
-        throw new Error(`Kafka Connect did not ${description}:\n${log}`)
-      }
-      await sleep(300)
-    }
+    await waitFor(`Kafka Connect must ${description}`, { seconds: 240, intervalMs: 300 }, () => {
+      assert(worker.exitCode === null, 'Kafka Connect exited')
+      return isMet()
+    }).catch((error: unknown) => assert.fail(`${getFailureMessage(error)}\n${log}`))
   }
 
   async function request<Reply>(method: string, path: string, body?: unknown): Promise<Reply> {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 import { startWatchdog } from '../../../src/local/server/watchdog.js'
 import { kafkaTopics, type KafkaTopics } from './kafka-topics.js'
 
@@ -72,8 +72,8 @@ export async function fetchKafka(): Promise<string> {
 
 /** Starts one broker on loopback. The broker exits with this process. */
 export async function startKafka(options: KafkaOptions = {}): Promise<TestKafka> {
-  const port = await freePort()
-  const server = await startKafkaServer(1, buildSingleNodeProperties(port, await freePort(), options), options)
+  const port = await pickFreePort()
+  const server = await startKafkaServer(1, buildSingleNodeProperties(port, await pickFreePort(), options), options)
   return { ...server, ...kafkaTopics(port), bootstrapServers: `127.0.0.1:${port}` }
 }
 

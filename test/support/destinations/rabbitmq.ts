@@ -2,13 +2,13 @@ import { execFile, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { connect, type Channel, type GetMessage } from 'amqplib'
+import { pickFreePort } from '../../../scripts/support/ports.js'
 
 const run = promisify(execFile)
 const START_TIMEOUT_MS = 280_000
@@ -77,7 +77,7 @@ export async function startErlang(): Promise<Erlang> {
   const script = fileURLToPath(new URL('../../../scripts/fetch-tool.sh', import.meta.url))
   const bin = (await run(script, ['rabbitmq', join(tmpdir(), 'outbox-tools')])).stdout.trim()
 
-  const [epmdPort = 0] = await freePorts(1)
+  const epmdPort = await pickFreePort()
   const env = {
     PATH: `${bin}:${process.env.PATH}`,
     LANG: 'C.UTF-8',
@@ -93,7 +93,7 @@ export async function startErlang(): Promise<Erlang> {
 export async function startRabbitmqNode(erlang: Erlang, nodeName: string, options: RabbitmqOptions): Promise<Rabbitmq> {
   const { bin } = erlang
   const home = await mkdtemp(join(tmpdir(), 'outbox-rabbitmq-'))
-  const [port = 0, tlsPort = 0, nodePort = 0] = await freePorts(3)
+  const [port, tlsPort, nodePort] = await Promise.all([pickFreePort(), pickFreePort(), pickFreePort()])
   await writeConfiguration(home, port, tlsPort, options)
   await writeFile(join(home, '.erlang.cookie'), erlang.cookie, { mode: 0o400 })
 
@@ -237,18 +237,4 @@ async function writeConfiguration(
     join(home, 'plugins'),
     clientAuthorityFile === undefined ? '[].\n' : '[rabbitmq_auth_mechanism_ssl].\n',
   )
-}
-
-/** Chooses ports below the ephemeral range so that other sockets don't take them while the broker is starting. */
-async function freePorts(count: number): Promise<number[]> {
-  const ports = new Set<number>()
-  while (ports.size < count) {
-    const probe = createServer().listen(20_000 + Math.floor(Math.random() * 10_000), '127.0.0.1')
-    await once(probe, 'listening').then(
-      () => ports.add((probe.address() as AddressInfo).port),
-      () => undefined,
-    )
-    await new Promise((done) => probe.close(done))
-  }
-  return [...ports]
 }

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
-import { mustSucceed } from '../../rigs/deploy-check/program.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
 import { ACCOUNT, buildTestArn, REGION } from './names.js'
 import { openWorkspace, type Workspace } from './workspace.js'
 

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { getSanitizedEnvironment, runProgram } from '../../rigs/deploy-check/program.js'
+import { getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 

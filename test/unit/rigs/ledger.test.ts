@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { withTools } from '../../rigs/tools.js'
+import { withTools } from '../../../scripts/support/cleanup.js'
 import { findFanOutViolations } from '../../rigs/chaos/fan-out/rig.js'
 import { Arrivals, coveredMs, judgeLedger } from '../../rigs/ledger/ledger.js'
 import { LedgerSink } from '../../rigs/ledger/sink.js'

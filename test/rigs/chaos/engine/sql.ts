@@ -1,4 +1,4 @@
-import type { BenchTools } from '../../tools.js'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import type { LocalDatabaseServer, PlainSql } from '../../../../src/local/server/contract.js'
 import type { EngineName } from '../../../../src/store/shared/engine-name.js'
 import { mysql } from './mysql.js'
@@ -39,7 +39,7 @@ export const chaosSql: Readonly<Record<EngineName, ChaosSql>> = { postgres, mysq
 export const engineNames = Object.keys(chaosSql) as EngineName[]
 
 /** Holds a snapshot like a report or dump. Returns a release function that throws if the snapshot was lost. */
-export async function holdSnapshot(engine: EngineName, url: string, tools: BenchTools): Promise<() => Promise<void>> {
+export async function holdSnapshot(engine: EngineName, url: string, tools: RunTools): Promise<() => Promise<void>> {
   const connection = await chaosSql[engine].connect(url)
   tools.atEnd(() => connection.end())
   for (const statement of chaosSql[engine].begin('REPEATABLE READ')) {

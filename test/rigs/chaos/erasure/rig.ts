@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { BenchTools } from '../../tools.js'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { waitOrWarn } from '../../../../scripts/support/poll.js'
 import { startBenchStack } from '../../../../bench/support/stack.js'
 import { eraseEvents, type DataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { SqlError } from '../../../../src/core/model/errors.js'
@@ -14,7 +15,7 @@ import { createChaosRandom } from '../random.js'
 import { prepareRelays } from '../relays.js'
 import { readResponses } from '../responses.js'
 import { runTimeline, buildChaosSchedule } from '../schedule.js'
-import { openLog, waitFor, type Verdict } from '../script.js'
+import { openLog, type Verdict } from '../script.js'
 import { dumpOutbox } from '../snapshot/database.js'
 import { Service } from './service.js'
 
@@ -28,7 +29,7 @@ const CUSTOMER_MS = 3000
 const TIMEOUT_SECONDS = 240
 
 /** Runs the `erasure` scenario, which erases customers through the Data API under the `mixed` scenario's faults. */
-export async function runErasure(options: Omit<ChaosOptions, 'scenario'>, tools: BenchTools): Promise<Verdict> {
+export async function runErasure(options: Omit<ChaosOptions, 'scenario'>, tools: RunTools): Promise<Verdict> {
   const { seed, seconds, relays, writers, engine, runtime } = options
   const schedule = buildChaosSchedule({ ...options, scenario: 'mixed' })
   const log = openLog(options.logFile)
@@ -125,7 +126,7 @@ export async function runErasure(options: Omit<ChaosOptions, 'scenario'>, tools:
 
   tools.say(`healing after these faults: ${JSON.stringify(injector.counts)}`)
   // Only retry here so that any key left blocked by an erasure stays blocked.
-  await waitFor('an empty queue', TIMEOUT_SECONDS, async () => {
+  await waitOrWarn('an empty queue', TIMEOUT_SECONDS, async () => {
     for (const action of ['redrive', 'send'] as const) {
       const retry = { action, filter: {}, maxRows: 500, actor: 'chaos', reason: 'healing', request: randomUUID() }
       await retryOnFault(() => applyAction(database, 'outbox', retry))

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { configure } from '../../../../src/store/routing/configure.js'
-import type { BenchTools } from '../../tools.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
 import { Arrivals, judgeLedger, type LedgerStats } from '../../ledger/ledger.js'
 import { ProcessFleet } from '../process-fleet.js'
@@ -54,7 +54,7 @@ EXECUTE FUNCTION public.record_charge()`
  * Sends every event to four destinations. Each is killed once and frozen once, and a relay is killed during every
  * outage.
  */
-export async function runFanOut(options: FanOutOptions, tools: BenchTools): Promise<FanOutResult> {
+export async function runFanOut(options: FanOutOptions, tools: RunTools): Promise<FanOutResult> {
   const bench = await startBenchStack(tools, { relays: 0 })
   await bench.query(recordChargesSql)
   const targets = Object.entries<Target>({

@@ -3,13 +3,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import type { DestinationConfig } from '../../../../src/destinations/kinds.js'
 import { queueArn } from '../../../../src/local/config/resources.js'
 import type { LocalStack } from '../../../../src/local/stack.js'
 import { startKafka } from '../../../support/destinations/kafka.js'
 import { startRabbitmq } from '../../../support/destinations/rabbitmq.js'
 import { startTcpProxy } from '../../../support/network/tcp-proxy.js'
-import type { BenchTools } from '../../tools.js'
 
 /** The server behind one destination. */
 export interface Target {
@@ -22,7 +22,7 @@ export interface Target {
   read(): Promise<readonly string[]>
 }
 
-export async function kafkaTarget(tools: BenchTools): Promise<Target> {
+export async function kafkaTarget(tools: RunTools): Promise<Target> {
   const kafka = await startKafka()
   tools.atEnd(() => kafka.stop())
   await kafka.createTopic('events')
@@ -33,7 +33,7 @@ export async function kafkaTarget(tools: BenchTools): Promise<Target> {
   }
 }
 
-export async function rabbitmqTarget(tools: BenchTools): Promise<Target> {
+export async function rabbitmqTarget(tools: RunTools): Promise<Target> {
   const rabbitmq = await startRabbitmq()
   tools.atEnd(() => rabbitmq.stop())
   await rabbitmq.declare('events')
@@ -45,7 +45,7 @@ export async function rabbitmqTarget(tools: BenchTools): Promise<Target> {
 }
 
 /** The receiver runs in this process, so a proxy in front of it simulates its outages. */
-export async function webhookTarget(tools: BenchTools): Promise<Target> {
+export async function webhookTarget(tools: RunTools): Promise<Target> {
   const bodies: string[] = []
   const server = createServer((request, response) => {
     text(request).then(

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { BenchTools } from '../../tools.js'
-import { startBenchStack, until, type BenchStack } from '../../../../bench/support/stack.js'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { waitOrWarn, waitFor } from '../../../../scripts/support/poll.js'
+import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
 import { deadlineAfter } from '../../../../src/core/model/deadline.js'
 import { systemClock } from '../../../../src/db/shared/system-clock.js'
 import { queueArn } from '../../../../src/local/config/resources.js'
@@ -12,7 +13,7 @@ import type { ChaosOptions } from '../options.js'
 import { createChaosRandom } from '../random.js'
 import { prepareRelays, type Relays } from '../relays.js'
 import { readResponses, type EventResponse } from '../responses.js'
-import { openLog, waitFor, watchStalls, type Verdict } from '../script.js'
+import { openLog, watchStalls, type Verdict } from '../script.js'
 import { addDeadRows, dumpAndRestore, hasFloor, readQueued, stepClockBack } from './database.js'
 import { DESTINATION, MOVED_MARK, Service, type ExpectedEvent } from './service.js'
 
@@ -53,7 +54,7 @@ const getEventName = ({ id, kind }: ExpectedEvent): string => (kind === 'replay'
  * Runs the `snapshot` scenario, which tries every way to put an event below a floor while an old snapshot retains dead
  * rows.
  */
-export async function runSnapshot(options: Options, tools: BenchTools): Promise<Verdict> {
+export async function runSnapshot(options: Options, tools: RunTools): Promise<Verdict> {
   const { seed, seconds, relays, engine, runtime } = options
   tools.say(`seed ${seed}, ${seconds} s, ${relays} relays (${runtime}), snapshot, ${engine}: starting a stack`)
   const run = new SnapshotRun(options, tools)
@@ -86,7 +87,7 @@ class SnapshotRun {
 
   constructor(
     private readonly options: Options,
-    private readonly tools: BenchTools,
+    private readonly tools: RunTools,
   ) {
     this.#log = openLog(options.logFile)
   }
@@ -306,7 +307,7 @@ class SnapshotRun {
   /** Waits until the queues hold only the events that an operator has yet to reroute. */
   async #drain(): Promise<void> {
     const sql = `SELECT 1 FROM outbox.queue WHERE destination IN ('', '${DESTINATION}') LIMIT 1`
-    await waitFor('an empty queue', TIMEOUT_SECONDS, async () => (await this.#admin.query(sql)).length === 0)
+    await waitOrWarn('an empty queue', TIMEOUT_SECONDS, async () => (await this.#admin.query(sql)).length === 0)
   }
 
   async #startRelays(): Promise<void> {
@@ -314,7 +315,7 @@ class SnapshotRun {
       (await this.#admin.query("SELECT 1 FROM outbox.passes WHERE kind = 'relay'")).length
     const passes = (await countPasses()) + this.options.relays
     this.#relays.fleet.start()
-    await until('the start of the relays', TIMEOUT_SECONDS, async () => (await countPasses()) >= passes)
+    await waitFor('the start of the relays', { seconds: TIMEOUT_SECONDS }, async () => (await countPasses()) >= passes)
   }
 
   async #connect(): Promise<ServiceConnection> {

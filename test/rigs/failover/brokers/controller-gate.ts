@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
-import type { BenchTools } from '../../tools.js'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
 
 /** A proxy for the Kafka controller that can cut off one broker while clients still reach that broker. */
 export interface ControllerGate {
@@ -14,7 +14,7 @@ export interface ControllerGate {
  * All brokers share one proxy because they switch to the address that the controller advertises. The proxy identifies a
  * broker by the first request on each connection.
  */
-export async function startControllerGate(controllerPort: number, tools: BenchTools): Promise<ControllerGate> {
+export async function startControllerGate(controllerPort: number, tools: RunTools): Promise<ControllerGate> {
   const isolatedIds = new Set<number>()
   const brokerIds = new Map<Socket, number>()
 

@@ -1,11 +1,12 @@
 import { compatibilityPartitioner } from '@platformatic/kafka'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../../scripts/support/poll.js'
+import { pickFreePort } from '../../../../scripts/support/ports.js'
 import { kafkaTopics, type KafkaTopics, type PartitionState } from '../../../support/destinations/kafka-topics.js'
 import { type KafkaServer, startKafkaServer } from '../../../support/destinations/kafka.js'
-import { freePort } from '../../deploy-check/ministack.js'
-import type { BenchTools } from '../../tools.js'
 import type { Destination } from '../scenario.js'
 import { startControllerGate } from './controller-gate.js'
-import { waitUntil } from './wait-until.js'
+import { CLUSTER_POLL } from './outage.js'
 
 const TOPIC = 'orders'
 const CONTROLLER_ID = 9
@@ -40,8 +41,8 @@ export interface KafkaCluster {
   findKeyLedBy(leader: KafkaBroker, source: KafkaBroker): Promise<string>
 }
 
-export async function startKafkaCluster(tools: BenchTools): Promise<KafkaCluster> {
-  const controllerPort = await freePort()
+export async function startKafkaCluster(tools: RunTools): Promise<KafkaCluster> {
+  const controllerPort = await pickFreePort()
   const gate = await startControllerGate(controllerPort, tools)
   const [, ...brokers] = await Promise.all([
     startController(controllerPort, gate.port, tools),
@@ -51,8 +52,12 @@ export async function startKafkaCluster(tools: BenchTools): Promise<KafkaCluster
   ])
   const [, , survivor] = brokers
 
-  const waitForPartitions = (description: string, isReady: (partition: PartitionState) => boolean): Promise<void> =>
-    waitUntil(description, async () => (await survivor.describePartitions(TOPIC)).every(isReady))
+  const waitForPartitions = async (
+    description: string,
+    isReady: (partition: PartitionState) => boolean,
+  ): Promise<void> => {
+    await waitFor(description, CLUSTER_POLL, async () => (await survivor.describePartitions(TOPIC)).every(isReady))
+  }
 
   const cluster: KafkaCluster = {
     brokers,
@@ -80,7 +85,7 @@ export async function startKafkaCluster(tools: BenchTools): Promise<KafkaCluster
   return cluster
 }
 
-async function startController(port: number, gatePort: number, tools: BenchTools): Promise<void> {
+async function startController(port: number, gatePort: number, tools: RunTools): Promise<void> {
   const controller = await startKafkaServer(CONTROLLER_ID, {
     ...buildQuorumProperties(gatePort),
     'process.roles': 'controller',
@@ -92,8 +97,8 @@ async function startController(port: number, gatePort: number, tools: BenchTools
   tools.atEnd(() => controller.stop())
 }
 
-async function startBroker(id: number, gatePort: number, tools: BenchTools): Promise<KafkaBroker> {
-  const port = await freePort()
+async function startBroker(id: number, gatePort: number, tools: RunTools): Promise<KafkaBroker> {
+  const port = await pickFreePort()
   const address = `127.0.0.1:${port}`
   const server = await startKafkaServer(id, {
     ...buildQuorumProperties(gatePort),

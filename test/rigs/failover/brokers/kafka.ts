@@ -1,18 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { BenchTools } from '../../tools.js'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../../scripts/support/poll.js'
 import { startDatabase } from '../database.js'
 import type { ScenarioResult } from '../scenario.js'
 import { startTraffic, type Traffic } from '../traffic.js'
 import { type KafkaCluster, startKafkaCluster } from './kafka-cluster.js'
-import { checkStillQueued } from './outage.js'
-import { waitUntil } from './wait-until.js'
+import { checkStillQueued, CLUSTER_POLL } from './outage.js'
 
 const SINGLE_EVENT_LIMIT_SECONDS = 45
 /** Long enough for several attempts. */
 const OUTAGE_MS = 10_000
 
 /** Shuts down one leader and kills another. Then it kills a second broker, which stops all writes. */
-export async function loseKafkaBrokers(tools: BenchTools): Promise<ScenarioResult> {
+export async function loseKafkaBrokers(tools: RunTools): Promise<ScenarioResult> {
   const { cluster, traffic } = await start(tools)
   const [first, second] = cluster.brokers
 
@@ -39,7 +39,7 @@ export async function loseKafkaBrokers(tools: BenchTools): Promise<ScenarioResul
 }
 
 /** Cuts the first bootstrap server off from the controller, once under traffic and once with a single event. */
-export async function fenceKafkaBroker(tools: BenchTools): Promise<ScenarioResult> {
+export async function fenceKafkaBroker(tools: RunTools): Promise<ScenarioResult> {
   const { cluster, traffic } = await start(tools)
   const [first, , third] = cluster.brokers
 
@@ -52,7 +52,7 @@ export async function fenceKafkaBroker(tools: BenchTools): Promise<ScenarioResul
   await drainAndRestartRelays(traffic)
   // Use a partition that kept its leader so that the relays' startup doesn't count toward the limit.
   const warmUpId = await traffic.write({ key: await cluster.findKeyLedBy(third, first) })
-  await waitUntil('a new relay has delivered an event', () => traffic.arrivedAtMs(warmUpId) !== undefined)
+  await waitFor('a new relay has delivered an event', CLUSTER_POLL, () => traffic.arrivedAtMs(warmUpId) !== undefined)
 
   await traffic.write({ key: await cluster.findKeyLedBy(first, first) })
   await traffic.expectRecovery('single event with a fenced broker listed first', {
@@ -69,7 +69,7 @@ export async function fenceKafkaBroker(tools: BenchTools): Promise<ScenarioResul
   return traffic.finish()
 }
 
-async function start(tools: BenchTools): Promise<{ cluster: KafkaCluster; traffic: Traffic }> {
+async function start(tools: RunTools): Promise<{ cluster: KafkaCluster; traffic: Traffic }> {
   const database = await startDatabase('postgres', tools)
   const cluster = await startKafkaCluster(tools)
   const traffic = await startTraffic({ database, destination: cluster.destination }, tools)
@@ -82,7 +82,7 @@ async function start(tools: BenchTools): Promise<{ cluster: KafkaCluster; traffi
  */
 async function drainAndRestartRelays(traffic: Traffic): Promise<void> {
   await traffic.stopWriters()
-  await waitUntil('the queue is empty', async () => {
+  await waitFor('the queue is empty', CLUSTER_POLL, async () => {
     const rows = await traffic.query('SELECT 1 FROM outbox.queue LIMIT 1')
     return rows.length === 0
   })

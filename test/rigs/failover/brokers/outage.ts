@@ -7,3 +7,6 @@ export async function checkStillQueued(traffic: Traffic, eventId: string): Promi
     throw new Error(`event ${eventId} was marked as delivered while the broker had too few replicas`)
   }
 }
+
+/** Errors count as "not yet" because a cluster can't describe itself during an election. */
+export const CLUSTER_POLL = { seconds: 180, intervalMs: 200, ignoreErrors: true }

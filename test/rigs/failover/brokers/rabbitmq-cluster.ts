@@ -1,9 +1,10 @@
 import { connect } from 'amqplib'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../../scripts/support/poll.js'
 import { type Rabbitmq, startErlang, startRabbitmqNode } from '../../../support/destinations/rabbitmq.js'
 import { startTcpProxy, type TcpProxy } from '../../../support/network/tcp-proxy.js'
-import type { BenchTools } from '../../tools.js'
 import type { Destination } from '../scenario.js'
-import { waitUntil } from './wait-until.js'
+import { CLUSTER_POLL } from './outage.js'
 
 const NODE_NAMES = ['outbox1@localhost', 'outbox2@localhost', 'outbox3@localhost'] as const
 const EXCHANGE = 'orders'
@@ -28,7 +29,7 @@ export interface RabbitmqCluster {
   moveLeaderTo(node: Rabbitmq): Promise<void>
 }
 
-export async function startRabbitmqCluster(tools: BenchTools): Promise<RabbitmqCluster> {
+export async function startRabbitmqCluster(tools: RunTools): Promise<RabbitmqCluster> {
   const nodes = await startNodes(tools)
   const [first, , survivor] = nodes
   await declareQueues(survivor)
@@ -40,7 +41,7 @@ export async function startRabbitmqCluster(tools: BenchTools): Promise<RabbitmqC
   return { nodes, loadBalancer, destination: { config, receive: await consume(survivor, tools) }, moveLeaderTo }
 }
 
-async function startNodes(tools: BenchTools): Promise<RabbitmqCluster['nodes']> {
+async function startNodes(tools: RunTools): Promise<RabbitmqCluster['nodes']> {
   const erlang = await startErlang()
   tools.atEnd(() => erlang.stop())
 
@@ -65,22 +66,22 @@ async function declareQueues(node: Rabbitmq): Promise<void> {
     await channel.bindQueue(CLASSIC_QUEUE, EXCHANGE, OTHER_EVENT_TYPE)
   })
 
-  await waitUntil('the quorum queue has a member on every node', async () => {
+  await waitFor('the quorum queue has a member on every node', CLUSTER_POLL, async () => {
     const members = await node.evaluate(`ra:members({${RAFT_NAME}, node()})`)
     return NODE_NAMES.every((name) => members.includes(name))
   })
 }
 
-function moveLeaderTo(node: Rabbitmq): Promise<void> {
+async function moveLeaderTo(node: Rabbitmq): Promise<void> {
   const member = `{${RAFT_NAME}, node()}`
-  return waitUntil(`${node.nodeName} leads the quorum queue`, async () => {
+  await waitFor(`${node.nodeName} leads the quorum queue`, CLUSTER_POLL, async () => {
     const result = await node.evaluate(`ra:transfer_leadership(${member}, ${member})`)
     return result.includes('already_leader')
   })
 }
 
 /** Subscribes to both queues. Each has its own channel because a queue without a majority can block a channel. */
-async function consume(node: Rabbitmq, tools: BenchTools): Promise<Destination['receive']> {
+async function consume(node: Rabbitmq, tools: RunTools): Promise<Destination['receive']> {
   const bodies: string[] = []
   let failure: Error | undefined
 

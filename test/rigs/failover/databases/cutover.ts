@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { BenchTools } from '../../tools.js'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { runCli } from '../cli.js'
 import {
   createDatabases,
@@ -22,7 +22,7 @@ const BACKLOG_MS = 3_000
 const OPEN_FUNCTIONS_SQL = `SELECT proname FROM pg_proc
   WHERE pronamespace = 'outbox'::regnamespace AND prosecdef AND has_function_privilege('public', oid, 'EXECUTE')`
 
-export async function runCutover(tools: BenchTools): Promise<ScenarioResult> {
+export async function runCutover(tools: RunTools): Promise<ScenarioResult> {
   const database = await startDatabase('postgres', tools)
   const source = database.primary
   // By default, the subscriber waits five seconds before it starts another worker.

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { appendFile, chown, mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../../scripts/support/poll.js'
 import { resolveServerIdentity, resolveTemporaryRoot } from '../../../../src/local/server/identity.js'
-import type { BenchTools } from '../../tools.js'
 import {
   Database,
   getServiceUrl,
@@ -23,7 +23,7 @@ export interface ReplicatedDatabase {
   promote(): Promise<void>
 }
 
-export async function startPostgresPair(tools: BenchTools): Promise<ReplicatedDatabase> {
+export async function startPostgresPair(tools: RunTools): Promise<ReplicatedDatabase> {
   const database = await Database.create(await startPostgresServer(tools), tools)
   const { primary } = database
   const [files] = await queryServer<{ hba_file: string }>(primary, 'SHOW hba_file')
@@ -44,7 +44,7 @@ export async function startPostgresPair(tools: BenchTools): Promise<ReplicatedDa
 }
 
 /** Returns the data directory for a standby. */
-async function takeBaseBackup(primary: DatabaseServer, tools: BenchTools): Promise<string> {
+async function takeBaseBackup(primary: DatabaseServer, tools: RunTools): Promise<string> {
   const identity = await resolveServerIdentity(undefined)
   const directory = await mkdtemp(join(await resolveTemporaryRoot(identity), 'outbox-failover-'))
   tools.atEnd(() => rm(directory, { recursive: true, force: true }))
@@ -77,7 +77,7 @@ const MYSQL_REPLICATION = [
   '--rpl-semi-sync-source-timeout=3600000',
 ]
 
-export async function startMysqlPair(tools: BenchTools): Promise<ReplicatedDatabase> {
+export async function startMysqlPair(tools: RunTools): Promise<ReplicatedDatabase> {
   const [primary, replica] = await Promise.all([
     startMysqlServer(tools, [...MYSQL_REPLICATION, '--server-id=1']),
     startMysqlServer(tools, [...MYSQL_REPLICATION, '--server-id=2']),
@@ -113,11 +113,6 @@ export async function startMysqlPair(tools: BenchTools): Promise<ReplicatedDatab
 
 /** Waits until a query about the state of replication returns a row. */
 export async function waitForRow(server: DatabaseServer, sql: string): Promise<void> {
-  const giveUpAtMs = performance.now() + REPLICATION_TIMEOUT_SECONDS * 1000
-  while ((await queryServer(server, sql)).length === 0) {
-    if (performance.now() > giveUpAtMs) {
-      throw new Error(`replication isn't ready after ${REPLICATION_TIMEOUT_SECONDS} s: no row from ${sql}`)
-    }
-    await pause(200)
-  }
+  const options = { seconds: REPLICATION_TIMEOUT_SECONDS }
+  await waitFor(`a row from ${sql}`, options, async () => (await queryServer(server, sql)).length > 0)
 }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { listChildProcesses } from '../../../../src/local/server/processes.js'
-import type { BenchTools } from '../../tools.js'
 import type { DatabaseServer } from '../database.js'
 import type { Scenario } from '../scenario.js'
 import { startTraffic, type TrafficOptions } from '../traffic.js'
@@ -11,7 +11,7 @@ import { changePostgresSetting, startMysqlPair, startPostgresPair, type Replicat
 const OUTAGE_MS = 5_000
 
 interface Failover extends Pick<TrafficOptions, 'runtime'> {
-  readonly start: (tools: BenchTools) => Promise<ReplicatedDatabase>
+  readonly start: (tools: RunTools) => Promise<ReplicatedDatabase>
   readonly breakPrimary: (primary: DatabaseServer) => Promise<void>
 }
 

@@ -1,0 +1,34 @@
+import { once } from 'node:events'
+import type { Server } from 'node:http'
+import { type AddressInfo, createServer } from 'node:net'
+import type { RunTools } from './cleanup.js'
+
+/** A port that was picked looks free until its program has started. */
+const pickedPorts = new Set<number>()
+
+/** Picks a port for a program that can't use port 0. Other sockets rarely take one below the ephemeral range. */
+export async function pickFreePort(): Promise<number> {
+  const port = 10_000 + Math.floor(Math.random() * 20_000)
+  if (pickedPorts.has(port)) {
+    return pickFreePort()
+  }
+  pickedPorts.add(port)
+
+  return new Promise((resolve, reject) => {
+    const server = createServer()
+    server.once('error', (error: NodeJS.ErrnoException) =>
+      error.code === 'EADDRINUSE' ? resolve(pickFreePort()) : reject(error),
+    )
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(port)))
+  })
+}
+
+/** Listens on a free local port until the run ends. Returns the server's URL. */
+export async function listen(server: Server, tools: RunTools): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  tools.atEnd(() => {
+    server.close().closeAllConnections()
+    return once(server, 'close')
+  })
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
