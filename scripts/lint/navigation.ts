@@ -1,22 +1,11 @@
 // Rules for finding a page. The manual's index is short, so most pages are linked from the page where they're needed.
 import path from 'node:path/posix'
-import { documents, files, find, readProse, requireTexts, type Problem, type Rule } from './repository.js'
+import { findDistantPages, INDEX } from './distant-pages.js'
+import { documents, files, readProse, requireTexts, type Problem, type Rule } from './repository.js'
 
-const INDEX = 'docs/README.md'
 const DECISION_INDEX = 'docs/adr/README.md'
 
 const isDecision = (file: string): boolean => /^docs\/adr\/\d/.test(file)
-
-/** Returns the pages that a reader can't reach from the index with one or two clicks. */
-export function findDistantPages(pages: readonly string[], readPage: (page: string) => string): string[] {
-  const listLinkedFiles = (page: string): string[] =>
-    find(readPage(page), /\]\((?![a-z]+:)([^)\s#]+)[^)\s]*\)/g).map(({ text }) => path.join(path.dirname(page), text))
-
-  const afterOneClick = listLinkedFiles(INDEX)
-  const afterTwoClicks = afterOneClick.filter((file) => file.endsWith('.md')).flatMap(listLinkedFiles)
-  const nearFiles = new Set([INDEX, ...afterOneClick, ...afterTwoClicks])
-  return pages.filter((page) => !nearFiles.has(page))
-}
 
 function* pagesAreNearTheIndex(): Iterable<Problem> {
   const pages = files.filter((file) => /^docs\/.*\.(md|sql)$/.test(file) && !isDecision(file))

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { findDistantPages } from '../../scripts/lint/navigation.js'
+import { findDistantPages } from '../../scripts/lint/distant-pages.js'
 
 const TARGET = 'docs/reference/target.md'
 
