@@ -157,6 +157,35 @@ describe('a cluster that the stack creates', () => {
   })
 })
 
+describe('the engine version of a cluster that the stack creates', () => {
+  it.each([
+    [{ engine: 'aurora-postgresql' }, [/PostgreSQL 17\.9.* September 30, 2027.* "17\.7"/]],
+    [{ engine: 'aurora-mysql' }, [/MySQL 3\.12\.0.* February 17, 2027.* "8\.0\.mysql_aurora\.3\.10\.6"/]],
+    [{ engine: 'aurora-postgresql', engineVersion: '17.7' }, []],
+    [{ engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.10.6' }, []],
+  ])('gets an end-of-support notice only if it is the default: %j', (create, patterns) => {
+    const stack = exampleStack({ cluster: { create, database: 'orders' } })
+
+    const notices = Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('Support for'))
+
+    expect(notices.map(({ entry }) => entry.data)).toEqual(patterns.map((pattern) => expect.stringMatching(pattern)))
+  })
+
+  it('can be a PostgreSQL major version later than the listed ones', () => {
+    const template = synthesizeCluster({ engineVersion: '19.2' })
+
+    expect(getCluster(template).Properties.EngineVersion).toBe('19.2')
+    template.hasResourceProperties('AWS::RDS::DBClusterParameterGroup', { Family: 'aurora-postgresql19' })
+  })
+
+  it.each(['18.2', '19', '019.2', 'x19.2', '9.6', '8.0.mysql_aurora.3.14.0'])(
+    "can't be %s on PostgreSQL",
+    (engineVersion) => {
+      expect(() => synthesizeCluster({ engineVersion })).toThrow('cluster.create.engineVersion must be')
+    },
+  )
+})
+
 describe('a MySQL cluster that the stack creates', () => {
   const synthesizeMysqlCluster = (create: Readonly<Record<string, unknown>> = {}) =>
     synthesizeCluster({ engine: 'aurora-mysql', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
@@ -175,23 +204,6 @@ describe('a MySQL cluster that the stack creates', () => {
       EnableCloudwatchLogsExports: ['error'],
       ServerlessV2ScalingConfiguration: { MinCapacity: 0, MaxCapacity: 4, SecondsUntilAutoPause: 300 },
     })
-  })
-
-  it.each([
-    ['synthesis prints an end-of-support notice for the default version', { engine: 'aurora-mysql' }, 1],
-    [
-      'synthesis prints no end-of-support notice for version 3.10.6',
-      { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.10.6' },
-      0,
-    ],
-    [
-      'synthesis prints no end-of-support notice if the engine is PostgreSQL instead',
-      { engine: 'aurora-postgresql' },
-      0,
-    ],
-  ])('%s', (_, create, count) => {
-    const stack = exampleStack({ cluster: { create, database: 'orders' } })
-    expect(Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('February 17, 2027'))).toHaveLength(count)
   })
 
   it('requires TLS and sets log_bin_trust_function_creators without enabling the binary log', () => {
