@@ -128,7 +128,7 @@ describe('the CDK app', { timeout: 300_000 }, () => {
     const { code, stderr } = await runApp({ config: 'examples/config/existing-cluster.json' })
 
     expect(code).toBe(0)
-    expect(stderr).toMatch(/-c config=FILE[^]*trial\.json/)
+    expect(stderr).toMatch(/-c config=FILE[^]*trial-lts\.json/)
   })
 
   it('names the stack after the installation', async () => {
