@@ -168,7 +168,9 @@ describe('the engine version of a cluster that the stack creates', () => {
 
     const notices = Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('Support for'))
 
-    expect(notices.map(({ entry }) => entry.data)).toEqual(patterns.map((pattern) => expect.stringMatching(pattern)))
+    expect(notices.map(({ entry }) => entry.data)).toEqual(
+      patterns.map((pattern): unknown => expect.stringMatching(pattern)),
+    )
   })
 
   it('can be a PostgreSQL major version later than the listed ones', () => {
