@@ -35,6 +35,8 @@ export class Cluster {
   #producer: Promise<TopicProducer> | undefined
   /** The server that the current producer tried first. */
   #firstServer = ''
+  /** The partitions whose latest write in this run failed, and the metadata lookup if it did. */
+  readonly #unresolvedFaults = new Set<number | 'lookup'>()
   /**
    * Active requests per producer. A replaced producer is kept open until they finish because other brokers may still
    * respond.
@@ -47,7 +49,7 @@ export class Cluster {
     private readonly requestTimeoutMs: number,
   ) {
     this.#secret = secret
-    this.#servers = new ServerList(splitServers(destination.bootstrapServers))
+    this.#servers = new ServerList(splitServers(destination.bootstrapServers), systemClock)
     this.#leaderCheck = new LeaderCheck(this.#servers, systemClock)
   }
 
@@ -81,10 +83,12 @@ export class Cluster {
       const metadata = await Promise.race([timeout, producer.lookUp()])
       const { brokers, partitions } = metadata
       this.#servers.remember(brokers)
+      this.#unresolvedFaults.delete('lookup')
 
       const request = { opening, sendBy, timeout, timedOut: timeoutController.signal }
       const send: Send = async (batches) => {
         const results = await this.#sendToLeader(producer, partitions, batches, request)
+        this.#recordResults(results)
 
         const faults = [...results.values()].filter((result) => result.kind === 'destination-fault')
         if (faults.length > 0) {
@@ -101,6 +105,7 @@ export class Cluster {
         hasUnaffectedPartition(code, index, partitions),
       )
     } catch (error) {
+      this.#unresolvedFaults.add('lookup')
       return this.#fail(opening, error)
     } finally {
       clearTimeout(timer)
@@ -119,10 +124,22 @@ export class Cluster {
     this.#requestCounts.clear()
     this.#producer = undefined
 
-    // A run that didn't use this destination must not undo the previous run's choice of server.
-    if (this.#firstServer !== '') {
-      this.#servers.endRun()
-      this.#firstServer = ''
+    // Keep the order after a fault, also through runs that don't use this destination. Otherwise, a relay that makes
+    // one attempt per run would never get past a faulty bootstrap server.
+    if (this.#firstServer !== '' && this.#unresolvedFaults.size === 0) {
+      this.#servers.preferConfigured()
+    }
+    this.#firstServer = ''
+    this.#unresolvedFaults.clear()
+  }
+
+  #recordResults(results: ReadonlyMap<number, PublishResult>): void {
+    for (const [partition, { kind }] of results) {
+      if (kind === 'destination-fault') {
+        this.#unresolvedFaults.add(partition)
+      } else {
+        this.#unresolvedFaults.delete(partition)
+      }
     }
   }
 

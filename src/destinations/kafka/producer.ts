@@ -13,6 +13,7 @@ import type { PublishResult } from '../../core/model/outcome.js'
 import type { Message } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
+import { withinTimeout } from '../shared/timeout.js'
 import type { KafkaClient } from './client.js'
 import { flattenCauses, classifyPartitionError } from './faults.js'
 import { type Address, assign, type Batches, type Broker, type Partition } from './partitions.js'
@@ -63,6 +64,7 @@ export class TopicProducer {
    */
   readonly #metadataBase: Base
   readonly #replicationTimeoutMs: number
+  readonly #separateLookUpTimeoutMs: number
   #metadata: { readonly reading: Promise<Metadata>; readonly readAtMs: number } | undefined
   /** The server that `useMetadata` selected, until a request to it fails. */
   #source: Address | undefined
@@ -72,6 +74,8 @@ export class TopicProducer {
     this.#topic = topic
     // Make the broker time out first so that it can still report the partitions that succeeded.
     this.#replicationTimeoutMs = Math.ceil(requestTimeoutMs * 0.8)
+    // Leave time to repeat the lookup on a shared connection and to send the request.
+    this.#separateLookUpTimeoutMs = Math.ceil(requestTimeoutMs * 0.2)
 
     const options = {
       ...connection,
@@ -167,11 +171,15 @@ export class TopicProducer {
     return { kind: 'answered', entries }
   }
 
-  /** Prefers a separate connection, but falls back to a shared one because a broker can refuse new connections. */
+  /**
+   * Prefers a separate connection, but falls back to a shared one because a broker at its connection limit refuses or
+   * ignores new connections.
+   */
   async #readFromSource(): Promise<Metadata> {
     const sharedConnection = this.#findOpenConnection()
     const source = this.#source ?? (sharedConnection && getAddress(sharedConnection))
-    const metadata = source && (await this.lookUpAt(source).catch(() => undefined))
+    const metadata =
+      source && (await withinTimeout(this.#separateLookUpTimeoutMs, () => this.lookUpAt(source).catch(() => undefined)))
     if (metadata !== undefined) {
       return metadata
     }

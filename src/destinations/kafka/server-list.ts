@@ -1,16 +1,29 @@
+import type { Clock } from '../../core/model/clock.js'
 import type { Address } from './partitions.js'
+
+/**
+ * How long a discovered broker can stay ahead of the configured servers. This is long enough to reach the next
+ * scheduled run. After that, the configured address might point to another cluster.
+ */
+const MOVE_MAX_AGE_MS = 120_000
 
 /** The servers to query for metadata: the configured bootstrap servers and the most recently discovered brokers. */
 export class ServerList {
   #servers: readonly string[]
-  /** Whether the current run has moved away from a server. */
-  #hasMoved = false
+  /** When a server was last demoted. This is wall-clock time so that it includes the time spent frozen or suspended. */
+  #movedAtEpochMs = -Infinity
 
-  constructor(private readonly configured: readonly string[]) {
+  constructor(
+    private readonly configured: readonly string[],
+    private readonly clock: Clock,
+  ) {
     this.#servers = configured
   }
 
   inOrder(): string[] {
+    if (this.clock.epochMs() - this.#movedAtEpochMs >= MOVE_MAX_AGE_MS) {
+      this.preferConfigured()
+    }
     return [...this.#servers]
   }
 
@@ -26,7 +39,7 @@ export class ServerList {
   /** Moves a server to the end. */
   demote(server: string): void {
     this.#servers = this.#servers.toSorted((a, b) => Number(a === server) - Number(b === server))
-    this.#hasMoved = true
+    this.#movedAtEpochMs = this.clock.epochMs()
   }
 
   /** Moves a server with outdated metadata to the end, and the server that corrected it to the front. */
@@ -35,17 +48,10 @@ export class ServerList {
     this.demote(formatAddress(outdated))
   }
 
-  /**
-   * Moves the configured servers to the front so that the relay follows a DNS change to another cluster. If the run had
-   * to move away from a server, the order is kept for one more run. Otherwise, a relay that makes one attempt per run
-   * would never get past a faulty bootstrap server.
-   */
-  endRun(): void {
-    if (!this.#hasMoved) {
-      const configuredServers = this.#servers.filter((server) => this.configured.includes(server))
-      this.#servers = [...new Set([...configuredServers, ...this.#servers])]
-    }
-    this.#hasMoved = false
+  /** Moves the configured servers to the front so that the relay follows a DNS change to another cluster. */
+  preferConfigured(): void {
+    const configuredServers = this.#servers.filter((server) => this.configured.includes(server))
+    this.#servers = [...new Set([...configuredServers, ...this.#servers])]
   }
 }
 

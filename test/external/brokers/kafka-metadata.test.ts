@@ -4,12 +4,13 @@ import { compatibilityPartitioner } from '@platformatic/kafka'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { connect } from '../../../src/destinations/kafka/connect.js'
-import { ERROR_CODES, type MockBroker, startMockKafka } from '../../support/destinations/mock-kafka.js'
+import { ERROR_CODES, type MockBroker, startAlias, startMockKafka } from '../../support/destinations/mock-kafka.js'
 import { publishEvents } from '../../support/destinations/open-publisher.js'
 
 const PARTITION_COUNT = 3
 /** The minimum time between two requests for another broker's metadata. */
 const CHECK_INTERVAL_MS = 1000
+const SCHEDULE_INTERVAL_MS = 60_000
 const POLLING = { timeout: 10_000, interval: 20 }
 
 const never = () => new Promise<never>(() => undefined)
@@ -24,18 +25,20 @@ function findKey(partition: number): string {
 async function setUp(bootstrapCount = 3, brokerCount = 3) {
   const brokers = (await startMockKafka(brokerCount, [1, 2, 3])) as [MockBroker, MockBroker, MockBroker]
   const addresses = brokers.slice(0, bootstrapCount).map(({ address }) => address)
-  const connection = connect(
-    { type: 'kafka', bootstrapServers: addresses.join(), topic: 'orders' },
-    { source: 'shop', requestTimeoutMs: 600_000 },
-  )
+  return { brokers, ...connectTo(addresses.join()) }
+}
+
+function connectTo(bootstrapServers: string, requestTimeoutMs = 600_000) {
+  const connection = connect({ type: 'kafka', bootstrapServers, topic: 'orders' }, { source: 'shop', requestTimeoutMs })
   onTestFinished(() => connection.close?.())
 
   let nowMs = 0
-  const clock = vi.spyOn(systemClock, 'nowMs').mockImplementation(() => nowMs)
-  onTestFinished(() => clock.mockRestore())
+  for (const method of ['nowMs', 'epochMs'] as const) {
+    const clock = vi.spyOn(systemClock, method).mockImplementation(() => nowMs)
+    onTestFinished(() => clock.mockRestore())
+  }
 
   return {
-    brokers,
     endRun: () => connection.close!(),
     advance: (ms: number) => (nowMs += ms),
     publishTo: async (partition: number, payload = '{}') => {
@@ -88,12 +91,13 @@ describe.each(OUTDATED_VIEWS)('a single event, if the outdated first Kafka broke
   })
 
   it.each([1, 3])('reaches the new leader in the next run with %i bootstrap servers', async (bootstrapCount) => {
-    const { brokers, publishTo, endRun } = await setUp(bootstrapCount)
+    const { brokers, publishTo, endRun, advance } = await setUp(bootstrapCount)
     elect(3, brokers.slice(1))
     arrange(brokers)
 
     expect(await publishTo(0)).toMatch(/^busy /)
     await endRun()
+    advance(SCHEDULE_INTERVAL_MS)
 
     expect(await publishTo(0)).toBe('accepted')
   })
@@ -155,6 +159,19 @@ describe('a Kafka destination with outdated metadata', () => {
     expect(await publishTo(0)).toBe('accepted')
   })
 
+  it("doesn't return to the outdated broker after a run that ends with a write to another partition", async () => {
+    const { brokers, publishTo, endRun } = await setUp(1)
+    elect(3, brokers.slice(1))
+    brokers[0].onWrite = () => ERROR_CODES.timedOut
+    expect(await publishTo(0)).toBe('busy KafkaError')
+    await expect.poll(() => brokers[1].counts.metadataRequests, POLLING).toBe(1)
+    expect(await publishTo(1)).toBe('accepted')
+
+    await endRun()
+
+    expect(await publishTo(0)).toBe('accepted')
+  })
+
   it('closes all sockets at the end of a run even if the other broker hangs', async () => {
     const { brokers, publishTo, endRun } = await setUp()
     brokers[0].onWrite = () => ERROR_CODES.timedOut
@@ -165,6 +182,55 @@ describe('a Kafka destination with outdated metadata', () => {
     await endRun()
 
     await expect.poll(() => brokers.map((broker) => broker.countOpenConnections()), POLLING).toEqual([0, 0, 0])
+  })
+})
+
+describe.each<[string, (brokers: readonly MockBroker[]) => void]>([
+  ['an election', (brokers) => elect(3, brokers)],
+  [
+    'a lost connection',
+    ([first]) => {
+      first!.onWrite = vi
+        .fn(() => ERROR_CODES.none)
+        .mockImplementationOnce(() => {
+          first!.dropConnections()
+          return ERROR_CODES.timedOut
+        })
+    },
+  ],
+])('a Kafka bootstrap address that moves to another cluster after %s', (_, causeFault) => {
+  async function failOneWrite() {
+    const oldCluster = await startMockKafka(3, [1, 2, 3])
+    const newCluster = await startMockKafka(1, [1, 1, 1])
+    let target = oldCluster[0]!
+    const relay = connectTo(await startAlias(() => target))
+
+    expect(await relay.publishTo(0)).toBe('accepted')
+    causeFault(oldCluster)
+    expect(await relay.publishTo(0)).toMatch(/^busy /)
+    return { ...relay, newBroker: newCluster[0]!, cutOver: () => (target = newCluster[0]!) }
+  }
+
+  it('is followed in the next run if the retry succeeded', async () => {
+    const { publishTo, endRun, cutOver, newBroker } = await failOneWrite()
+    expect(await publishTo(0)).toBe('accepted')
+    await endRun()
+
+    cutOver()
+
+    expect(await publishTo(0)).toBe('accepted')
+    expect(newBroker.counts.acceptedWrites).toBe(1)
+  })
+
+  it('is followed after two minutes if the run ended with the fault', async () => {
+    const { publishTo, endRun, advance, cutOver, newBroker } = await failOneWrite()
+    await endRun()
+
+    cutOver()
+    advance(120_000)
+
+    expect(await publishTo(0)).toBe('accepted')
+    expect(newBroker.counts.acceptedWrites).toBe(1)
   })
 })
 
@@ -239,6 +305,18 @@ describe('a Kafka destination with current metadata', () => {
     expect(await publishTo(0)).toBe('accepted')
   })
 
+  it('refreshes the metadata if a broker leaves further connections unanswered', async () => {
+    const [broker] = (await startMockKafka(1, [1, 1, 1])) as [MockBroker]
+    const { publishTo, advance } = connectTo(broker.address, 5000)
+    expect(await publishTo(0)).toBe('accepted')
+
+    broker.ignoreNewConnections()
+    advance(60_000)
+
+    expect(await publishTo(0)).toBe('accepted')
+    expect(broker.counts.metadataRequests).toBe(2)
+  })
+
   it("doesn't reconnect to the first broker for a refresh if another broker is connected", async () => {
     const { brokers, publishTo, advance } = await setUp()
     expect(await publishTo(1)).toBe('accepted')
@@ -263,6 +341,19 @@ describe('a Kafka destination with current metadata', () => {
 
     expect(await publishTo(1)).toBe('accepted')
   })
+})
+
+it('a Kafka destination gets past a failing bootstrap server with one attempt per run', async () => {
+  const { brokers, publishTo, endRun, advance } = await setUp(1)
+  expect(await publishTo(1)).toBe('accepted')
+  await endRun()
+  brokers[0].onMetadata = () => brokers[0].dropConnections()
+
+  expect(await publishTo(1)).toBe('busy KafkaUnavailable')
+  await endRun()
+  advance(SCHEDULE_INTERVAL_MS)
+
+  expect(await publishTo(1)).toBe('accepted')
 })
 
 // If the server's host is unreachable, each attempt takes half of the request's timeout.

@@ -29,6 +29,14 @@ export const mutantsOfKafka: readonly Mutant[] = [
     killers: [{ file: CLUSTER, test: 'lists discovered brokers after the configured ones' }],
   },
   {
+    name: 'remember-a-broker-forever',
+    breaks: 'an idle relay sends its next event to the old cluster after a cutover',
+    file: 'src/destinations/kafka/server-list.ts',
+    find: '>= MOVE_MAX_AGE_MS',
+    replace: '=== Infinity',
+    killers: [{ file: CLUSTER, test: 'keeps a demoted server last for two minutes' }],
+  },
+  {
     name: 'trust-an-earlier-leader',
     breaks: 'one failing partition makes the relay follow a broker with outdated metadata',
     file: 'src/destinations/kafka/partitions.ts',

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
-import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { pipeline } from 'node:stream'
 import { onTestFinished } from 'vitest'
 
 const API_KEYS = { produce: 0, metadata: 3, apiVersions: 18 }
@@ -25,6 +26,8 @@ export interface MockBroker {
   countOpenConnections(): number
   /** Closes each further connection as soon as it's accepted. */
   limitConnections(count: number): void
+  /** Leaves each further connection unanswered, as a listener at its `max.connections` does. */
+  ignoreNewConnections(): void
   dropConnections(): void
   stop(): void
 }
@@ -43,16 +46,28 @@ export async function startMockKafka(count: number, leaders: readonly number[]):
   return brokers
 }
 
+/** Starts a load balancer whose new connections go to the broker that `getTarget` returns. Returns its address. */
+export async function startAlias(getTarget: () => MockBroker): Promise<string> {
+  const server = createServer((socket) => {
+    const upstream = connect(Number(getTarget().address.split(':')[1]), '127.0.0.1')
+    pipeline(socket, upstream, socket, () => undefined)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
 async function startBroker(
   id: number,
   leaders: readonly number[],
   cluster: readonly MockBroker[],
 ): Promise<MockBroker> {
   const sockets = new Set<Socket>()
+  let isFull = false
   const server = createServer({ noDelay: true }, (socket) => {
     broker.counts.connections += 1
     sockets.add(socket.on('close', () => sockets.delete(socket)))
-    serve(socket, (request) => respond(broker, cluster, request))
+    serve(socket, isFull ? () => new Promise(() => undefined) : (request) => respond(broker, cluster, request))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
 
@@ -67,6 +82,9 @@ async function startBroker(
     countOpenConnections: () => sockets.size,
     limitConnections(count) {
       server.maxConnections = count
+    },
+    ignoreNewConnections() {
+      isFull = true
     },
     dropConnections() {
       for (const socket of sockets) {

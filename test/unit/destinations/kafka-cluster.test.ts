@@ -99,7 +99,7 @@ it('the advice for RetryAfter mentions the quota for Kafka and the endpoint for 
 
 describe('the Kafka bootstrap server list', () => {
   it('lists discovered brokers after the configured ones until they leave the cluster', () => {
-    const servers = new ServerList(['b1:9092', 'alias:9092'])
+    const servers = new ServerList(['b1:9092', 'alias:9092'], new TestClock())
 
     servers.remember([broker(1), broker(2), broker(3, '::1')])
     expect(servers.inOrder()).toEqual(['b1:9092', 'alias:9092', 'b2:9092', '[::1]:9092'])
@@ -108,28 +108,28 @@ describe('the Kafka bootstrap server list', () => {
     expect(servers.inOrder()).toEqual(['b1:9092', 'alias:9092', 'b2:9092'])
   })
 
-  it('keeps a demoted server last for the next run, and then prefers the configured servers again', () => {
-    const servers = new ServerList(['alias:9092'])
+  it('keeps a demoted server last for two minutes, and then prefers the configured servers again', () => {
+    const clock = new TestClock()
+    const servers = new ServerList(['alias:9092'], clock)
 
     servers.remember([broker(1), broker(2)])
     servers.demote('alias:9092')
     servers.remember([broker(1), broker(2)])
-    servers.endRun()
+    clock.advance(119_999)
     expect(servers.inOrder()).toEqual(['b1:9092', 'b2:9092', 'alias:9092'])
 
-    servers.endRun()
+    clock.advance(1)
     expect(servers.inOrder()).toEqual(['alias:9092', 'b1:9092', 'b2:9092'])
   })
 
   it('keeps a server with outdated metadata behind the other configured servers in later runs', () => {
-    const servers = new ServerList(['b1:9092', 'b2:9092'])
+    const servers = new ServerList(['b1:9092', 'b2:9092'], new TestClock())
     servers.remember([broker(1), broker(2), broker(3)])
 
     servers.replace(broker(1), broker(3))
-    servers.endRun()
     expect(servers.inOrder()).toEqual(['b3:9092', 'b2:9092', 'b1:9092'])
 
-    servers.endRun()
+    servers.preferConfigured()
     expect(servers.inOrder()).toEqual(['b2:9092', 'b1:9092', 'b3:9092'])
   })
 })
