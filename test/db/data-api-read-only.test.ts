@@ -110,6 +110,38 @@ describe.each([
   })
 })
 
+describe('outbox run through the Data API, when stopped on a read-only database,', () => {
+  const countHeartbeats = async () => (await admin.query("SELECT 1 FROM outbox.passes WHERE kind = 'relay'")).length
+
+  function startRelay() {
+    const relay = startOutbox(['run', '--config', rig.file], environment)
+    onTestFinished(() => relay.signal('SIGKILL'))
+    return relay
+  }
+
+  it('exits with 0 if it has not claimed yet', async () => {
+    await setReadOnly('ON')
+    const relay = startRelay()
+    await relay.seen('database-stalled')
+
+    relay.signal('SIGTERM')
+
+    expect(await relay.ended).toMatchObject({ code: 0, err: '' })
+  })
+
+  it('exits with 0 if it is idle', async () => {
+    const earlierHeartbeats = await countHeartbeats()
+    const relay = startRelay()
+    await expect.poll(countHeartbeats).toBeGreaterThan(earlierHeartbeats)
+    await setReadOnly('ON')
+    await relay.seen('database-stalled')
+
+    relay.signal('SIGTERM')
+
+    expect(await relay.ended).toMatchObject({ code: 0, err: '' })
+  })
+})
+
 describe('other callers of the Data API', () => {
   const options = { client: dataApi.createRdsDataClient(api.clientConfig), resourceArn, secretArn, database }
   const service = dataApi.createDataApiDatabase(options)
