@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { getReplayableFacts } from '../rigs/data-api/facts.js'
-import { replay } from '../rigs/data-api/replay.js'
+import { getReplayableFacts } from '../../scripts/data-api/facts.js'
+import { replay } from '../../scripts/data-api/replay.js'
 import { startEngineDataApi } from '../support/database/engine-data-api.js'
 import { engine } from '../support/database/engine.js'
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { startCommand } from '../rigs/account-check/emulated/command.js'
+import { startCommand } from '../rigs/account-check/command.js'
 
 const ACCOUNT = '111122223333'
 

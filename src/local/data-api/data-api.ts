@@ -28,7 +28,7 @@ export interface DataApi extends LocalService {
 
 /**
  * Emulates the RDS Data API on top of a database server, matching the AWS responses recorded in
- * `test/rigs/data-api/facts.json`. Requests must be signed, but the signature isn't verified.
+ * `scripts/data-api/facts.json`. Requests must be signed, but the signature isn't verified.
  *
  * @example
  * const dataApi = createDataApi({ server, resourceArn, readSecret: (arn) => Promise.resolve(secrets[arn]) })

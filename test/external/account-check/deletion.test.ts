@@ -1,8 +1,8 @@
 import { UpdateFunctionConfigurationCommand } from '@aws-sdk/client-lambda'
 import { describe, expect, it } from 'vitest'
 import { ACCOUNT } from '../../../src/local/protocol/service-call.js'
-import type { EmulatedAccount, TemplateFault } from '../../rigs/account-check/emulated/account.js'
-import { countResources, getFunctionName } from '../../rigs/account-check/emulated/ministack-api.js'
+import type { EmulatedAccount, TemplateFault } from '../../rigs/account-check/account.js'
+import { countResources, getFunctionName } from '../../rigs/account-check/ministack-api.js'
 import { openEmptyAccount, parseOutcomes, setUpAccount } from './set-up.js'
 
 const DELETION_COMMAND = /Resources may remain[^]*\n {2}aws cloudformation delete-stack --region \S+ --stack-name \S+\n/

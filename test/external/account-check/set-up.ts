@@ -2,8 +2,8 @@ import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import type { TestContext } from 'vitest'
 import { CleanUp } from '../../../scripts/support/cleanup.js'
 import { REGION } from '../../../src/local/protocol/service-call.js'
-import { openEmulatedAccount, type EmulatedAccountOptions } from '../../rigs/account-check/emulated/account.js'
-import { countResources } from '../../rigs/account-check/emulated/ministack-api.js'
+import { openEmulatedAccount, type EmulatedAccountOptions } from '../../rigs/account-check/account.js'
+import { countResources } from '../../rigs/account-check/ministack-api.js'
 import { credentials } from '../../rigs/deploy-check/cdk.js'
 
 /** Opens an empty account for one test. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { classifyFailure } from '../../../src/db/data-api/classify.js'
-import { facts } from '../../rigs/data-api/facts.js'
+import { facts } from '../../../scripts/data-api/facts.js'
 
 const target = { resourceArn: 'arn:cluster', secretArn: 'arn:secret', database: 'orders' }
 

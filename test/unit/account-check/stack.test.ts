@@ -1,6 +1,6 @@
 import { CloudFormationClient, DeleteStackCommand, DescribeStacksCommand } from '@aws-sdk/client-cloudformation'
 import { describe, expect, it, vi } from 'vitest'
-import { ThrowawayStack } from '../../../rigs/account-check/stack.js'
+import { ThrowawayStack } from '../../../scripts/account-check/stack.js'
 
 const createError = (name: string, message: string) => Object.assign(new Error(message), { name })
 const MISSING = createError('ValidationError', 'Stack with id check does not exist')

@@ -1,6 +1,6 @@
 // Times small and padded responses. The results are only meaningful if this runs in the cluster's region.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import type { SqlExecutor } from '../../src/core/ports/index.js'
 
 /** An odd number, so that the median is one of the samples. */
 const CALL_COUNT = 21

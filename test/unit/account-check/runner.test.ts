@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { CheckRunner, type Probe } from '../../../rigs/account-check/runner.js'
+import { CheckRunner, type Probe } from '../../../scripts/account-check/runner.js'
 
 const passing: Probe = { expected: 'a pass', run: () => Promise.resolve('it passed') }
 const failing: Probe = { expected: 'a pass', run: () => Promise.reject(new Error('it broke')) }

@@ -1,14 +1,9 @@
 // Runs the CDK CLI, our CLI and the Data API check as child processes.
 import path from 'node:path'
-import { root } from '../../../scripts/build.mjs'
-import { runProgram } from '../deploy-check/program.js'
+import { root } from '../build.mjs'
+import { runProgram, type Exit } from '../support/program.js'
 import type { Plan } from './plan.js'
 import type { Variant } from './template.js'
-
-export interface Exit {
-  readonly code: number | null
-  readonly output: string
-}
 
 export interface Programs {
   deploy(variant: Variant): Promise<Exit>
@@ -31,7 +26,7 @@ export function createPrograms(plan: Plan, directory: string, signal: AbortSigna
     })
 
   // Tests wrap the app to adapt its template.
-  const app = process.env['OUTBOX_CHECK_APP'] ?? 'node --import tsx test/rigs/account-check/app.ts'
+  const app = process.env['OUTBOX_CHECK_APP'] ?? 'node --import tsx scripts/account-check/app.ts'
   return {
     runNode,
     deploy(variant) {

@@ -1,8 +1,8 @@
 // Formats the account check's results as Markdown that's safe to paste into a bug report.
 import { homedir, tmpdir } from 'node:os'
 import path from 'node:path'
-import { root } from '../../../scripts/build.mjs'
-import { maskIdentifiers } from '../../../src/operations/format/mask-identifiers.js'
+import { root } from '../build.mjs'
+import { maskIdentifiers } from '../../src/operations/format/mask-identifiers.js'
 import type { CheckResult, Observation } from './runner.js'
 
 export interface Report {

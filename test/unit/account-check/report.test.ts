@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { formatReport } from '../../../rigs/account-check/report.js'
+import { formatReport } from '../../../scripts/account-check/report.js'
 
 const formatFailure = (seen: string) =>
   formatReport({

@@ -5,12 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CloudFormationClient, DescribeStacksCommand, type Stack } from '@aws-sdk/client-cloudformation'
 import { LambdaClient } from '@aws-sdk/client-lambda'
 import { SchedulerClient } from '@aws-sdk/client-scheduler'
-import { ACCOUNT, REGION } from '../../../../src/local/protocol/service-call.js'
-import { credentials, environmentName } from '../../deploy-check/cdk.js'
-import { findMiniStack } from '../../deploy-check/ministack.js'
-import { mustSucceed, type CleanUp } from '../../deploy-check/program.js'
-import { openSite, type Site } from '../../deploy-check/site.js'
-import { until } from '../../deploy-check/steps.js'
+import type { CleanUp } from '../../../scripts/support/cleanup.js'
+import { waitFor as poll } from '../../../scripts/support/poll.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
+import { credentials, environmentName } from '../deploy-check/cdk.js'
+import { findMiniStack } from '../deploy-check/ministack.js'
+import { openSite, type Site } from '../deploy-check/site.js'
 import { startCommand, type Command } from './command.js'
 import { startProxy, type Proxy } from './proxy.js'
 import { evaluateBacklogAlarm, runRotationSteps, sendExpiryRequest } from './substitutes.js'
@@ -64,7 +65,7 @@ export async function openEmulatedAccount(options: EmulatedAccountOptions): Prom
   cleanUp.add(() => proxy.close())
 
   const waitFor: EmulatedAccount['waitFor'] = async (command, condition) => {
-    await until('the command reaches the next step', WAIT_SECONDS, signal, async () => {
+    await poll('the command reaches the next step', { seconds: WAIT_SECONDS, intervalMs: 500, signal }, async () => {
       assert(command.isRunning(), `the command ended too early:\n${command.output()}`)
       return (await condition()) ? true : undefined
     })
@@ -83,7 +84,7 @@ export async function openEmulatedAccount(options: EmulatedAccountOptions): Prom
         CDK_HOME: path.join(site.directory, 'cdk-home'),
         // The CDK's own template rules take two thirds of each synthesis.
         CDK_VALIDATION: 'false',
-        OUTBOX_CHECK_APP: 'node test/rigs/account-check/emulated/app.mjs',
+        OUTBOX_CHECK_APP: 'node test/rigs/account-check/app.mjs',
         EMULATED_MASTER_SECRET: site.cluster.secretArn,
         EMULATED_FAULTS: JSON.stringify(faults),
       })

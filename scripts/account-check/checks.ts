@@ -2,8 +2,9 @@
 import assert from 'node:assert'
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { GetSecretValueCommand, RotateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
-import { mustSucceed, tail } from '../deploy-check/program.js'
-import { until } from '../deploy-check/steps.js'
+import { tail } from '../support/failure.js'
+import { waitFor } from '../support/poll.js'
+import { mustSucceed } from '../support/program.js'
 import { DeployedOutbox, requestHandler } from './deployed-outbox.js'
 import { FAILING_RESOURCE } from './plan.js'
 import type { Programs } from './programs.js'
@@ -87,7 +88,9 @@ function buildAlarmCheck({ outbox, signal }: Context): Check {
     try {
       await outbox.runCli('pause', ...flags)
       await outbox.write('Delayed')
-      await until('a notification', ALARM_SECONDS, signal, () => outbox.findMessage('alarm', isBacklogAlarm))
+      await waitFor('a notification', { seconds: ALARM_SECONDS, intervalMs: 500, signal }, () =>
+        outbox.findMessage('alarm', isBacklogAlarm),
+      )
       return 'the notification arrived'
     } finally {
       await outbox.runCli('resume', ...flags)
@@ -99,7 +102,7 @@ function buildAlarmCheck({ outbox, signal }: Context): Check {
 }
 
 function buildDataApiCheck({ outbox }: Context): Check {
-  const run = (): Promise<string> => outbox.runScript('--import', 'tsx', 'test/rigs/data-api/run.ts')
+  const run = (): Promise<string> => outbox.runScript('--import', 'tsx', 'scripts/data-api/run.ts')
 
   const expected = '`npm run data-api-check` finds no differences'
   return { name: 'Data API', minutes: 3, probes: [{ expected, requires: 'a deployed stack', run }] }
@@ -111,14 +114,18 @@ function buildRotationCheck({ outbox, signal }: Context): Check {
   async function run(): Promise<string> {
     const SecretId = outbox.getOutput('RelaySecretArn')
     await secrets.send(new RotateSecretCommand({ SecretId }))
-    const user = await until('a secret for the second user', ROTATION_SECONDS, signal, async () => {
-      const { SecretString = '' } = await secrets.send(new GetSecretValueCommand({ SecretId }))
-      // Don't parse the secret, because a parser's error would quote the password.
-      return /"username": ?"(\w+_2)"/.exec(SecretString)?.[1]
-    })
+    const user = await waitFor(
+      'a secret for the second user',
+      { seconds: ROTATION_SECONDS, intervalMs: 500, signal },
+      async () => {
+        const { SecretString = '' } = await secrets.send(new GetSecretValueCommand({ SecretId }))
+        // Don't parse the secret, because a parser's error would quote the password.
+        return /"username": ?"(\w+_2)"/.exec(SecretString)?.[1]
+      },
+    )
 
     // The Data API keeps using the previous user for minutes, so a delivery alone wouldn't prove anything.
-    await until('a claim by the second user', SECRET_CACHE_SECONDS, signal, () =>
+    await waitFor('a claim by the second user', { seconds: SECRET_CACHE_SECONDS, intervalMs: 500, signal }, () =>
       outbox.query(`SELECT usename::text FROM pg_stat_activity WHERE usename = '${user}' AND query LIKE '%claim(%'`),
     )
     await outbox.receiveEvent('destination', await outbox.write('Rotated'))

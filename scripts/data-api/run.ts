@@ -2,8 +2,8 @@
 // unexpected response and exits with 1 if there are any, or with 2 if it couldn't finish.
 import { randomBytes } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { openDataApi } from '../../../src/db/data-api/database.js'
-import { detectEngineName } from '../../../src/store/shared/engine-name.js'
+import { openDataApi } from '../../src/db/data-api/database.js'
+import { detectEngineName } from '../../src/store/shared/engine-name.js'
 import { getReplayableFacts } from './facts.js'
 import { printLatencies } from './latency.js'
 import { needsOtherSecret, replay } from './replay.js'

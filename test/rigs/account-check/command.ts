@@ -2,9 +2,9 @@ import assert from 'node:assert'
 import { spawn } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
-import { REGION } from '../../../../src/local/protocol/service-call.js'
-import { credentials } from '../../deploy-check/cdk.js'
-import { getSanitizedEnvironment } from '../../deploy-check/program.js'
+import { getSanitizedEnvironment } from '../../../scripts/support/program.js'
+import { REGION } from '../../../src/local/protocol/service-call.js'
+import { credentials } from '../deploy-check/cdk.js'
 
 /** A run of `npm run account-check` in its own process group, as in a terminal. */
 export interface Command {

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import path from 'node:path'
-import { adaptTemplates } from '../../deploy-check/adapt-templates.mjs'
+import { adaptTemplates } from '../deploy-check/adapt-templates.mjs'
 
 const { CDK_OUTDIR: outdir, EMULATED_MASTER_SECRET: masterSecretArn, EMULATED_FAULTS: faultNames } = process.env
 
@@ -22,7 +22,7 @@ const faults = {
   ],
 }
 
-execFileSync(process.execPath, ['--import', 'tsx', 'test/rigs/account-check/app.ts'], { stdio: 'inherit' })
+execFileSync(process.execPath, ['--import', 'tsx', 'scripts/account-check/app.ts'], { stdio: 'inherit' })
 const fileName = readdirSync(outdir).find((name) => name.endsWith('.template.json'))
 const file = path.join(outdir, fileName)
 

@@ -1,5 +1,5 @@
 // Runs checks in order and decides their results.
-import { getFailureMessage } from '../deploy-check/steps.js'
+import { getFailureMessage } from '../support/failure.js'
 
 const PROGRESS_INTERVAL_MS = 60_000
 const INTERRUPTED = 'the command was interrupted'

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { GetCallerIdentityCommand, type STSClient } from '@aws-sdk/client-sts'
-import { root } from '../../../scripts/build.mjs'
-import { defaultVersions } from '../../../src/config/file/engine.js'
-import { parseStackConfig } from '../../../src/config/file/parse.js'
+import { root } from '../build.mjs'
+import { defaultVersions } from '../../src/config/file/engine.js'
+import { parseStackConfig } from '../../src/config/file/parse.js'
 
 export const DATABASE = 'shop'
 /** The logical ID of the resource that fails the update. */

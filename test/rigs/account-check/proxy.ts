@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer, request as forward, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
-import { getFailureMessage } from '../../deploy-check/steps.js'
+import { getFailureMessage } from '../../../scripts/support/failure.js'
 
 /** Sits between the command and MiniStack to rotate secrets and to let the credentials expire. */
 export interface Proxy {

@@ -7,7 +7,7 @@ import { CfnDBCluster } from 'aws-cdk-lib/aws-rds'
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler'
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { OutboxRelayStack, parseStackConfig } from '../../../lib/index.js'
+import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { DATABASE, FAILING_RESOURCE, type Plan } from './plan.js'
 
 /** The `failing` variant swaps the routes and then fails, so CloudFormation must roll the routes back. */

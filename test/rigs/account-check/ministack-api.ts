@@ -1,7 +1,7 @@
 // Reads the emulated account, including services that this repository has no SDK client for.
 import assert from 'node:assert'
 import { ListFunctionsCommand, type LambdaClient } from '@aws-sdk/client-lambda'
-import { REGION } from '../../../../src/local/protocol/service-call.js'
+import { REGION } from '../../../src/local/protocol/service-call.js'
 
 /** MiniStack uses the signature's scope to select a service, but doesn't verify the signature. */
 const buildAuthorization = (service: string): string =>

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { ExecuteStatementCommand, RDSDataClient } from '@aws-sdk/client-rds-data'
 import { DeleteMessageCommand, GetQueueUrlCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
-import { tail } from '../deploy-check/program.js'
-import { until } from '../deploy-check/steps.js'
+import { tail } from '../support/failure.js'
+import { waitFor } from '../support/poll.js'
 import { DATABASE } from './plan.js'
 import type { Programs } from './programs.js'
 import type { ThrowawayStack } from './stack.js'
@@ -66,19 +66,23 @@ export class DeployedOutbox {
 
   /** Waits for an event and returns its message. Throws if the event arrives at the other destination. */
   receiveEvent(expectedQueue: 'destination' | 'bus', id: string): Promise<string> {
-    return until(`the event in the ${expectedQueue} queue`, DELIVERY_SECONDS, this.#signal, async () => {
-      for (const queue of ['destination', 'bus'] as const) {
-        const body = await this.findMessage(queue, (text) => text.includes(id))
-        if (body === undefined) {
-          continue
+    return waitFor(
+      `the event in the ${expectedQueue} queue`,
+      { seconds: DELIVERY_SECONDS, intervalMs: 500, signal: this.#signal },
+      async () => {
+        for (const queue of ['destination', 'bus'] as const) {
+          const body = await this.findMessage(queue, (text) => text.includes(id))
+          if (body === undefined) {
+            continue
+          }
+          if (queue !== expectedQueue) {
+            throw new Error(`the event arrived in the ${queue} queue instead of the ${expectedQueue} queue`)
+          }
+          return body
         }
-        if (queue !== expectedQueue) {
-          throw new Error(`the event arrived in the ${queue} queue instead of the ${expectedQueue} queue`)
-        }
-        return body
-      }
-      return undefined
-    })
+        return undefined
+      },
+    )
   }
 
   /** Receives and deletes a batch of messages, and returns the first one that matches. */
