@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import { build, root } from '../../scripts/build.mjs'
 import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
 import { waitFor } from '../../scripts/support/poll.js'
-import { LedgerSink } from '../../test/rigs/ledger/sink.js'
+import { DeliverySink } from '../../test/support/deliveries/sink.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { startDeployment } from '../support/deployment.js'
 import { RELEASE } from '../support/outboxes.js'
@@ -36,7 +36,7 @@ async function loadStack(folder: string): Promise<StartStack> {
 
 /** Returns events per second, measured from when all events become due. Includes the time to start helpers. */
 async function measureBurst(startStack: StartStack, events: number, tools: RunTools): Promise<number> {
-  const sink = new LedgerSink(events, KEYS)
+  const sink = new DeliverySink(events, KEYS)
   const { database, write, logged } = await startDeployment(tools, sink, { startStack })
 
   await database.query("UPDATE outbox.destinations SET paused_until = now() + interval '1 day'")

@@ -8,7 +8,7 @@ import { waitFor } from '../../scripts/support/poll.js'
 import { queueArn } from '../../src/local/config/resources.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
-import { LedgerSink } from '../../test/rigs/ledger/sink.js'
+import { DeliverySink } from '../../test/support/deliveries/sink.js'
 import { connectPostgres, DESTINATION, install, PAYLOAD } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import type { Result, Suite } from '../support/suite.js'
@@ -117,7 +117,7 @@ const countBuffersPerClaim: BufferCounter = async ({ url, connect, holdSnapshot 
  */
 const countBuffersPerEvent: BufferCounter = async ({ url, connect, holdSnapshot }, history, tools) => {
   await build()
-  const sink = new LedgerSink(history + COUNTED_EVENTS, PROCESS_KEYS)
+  const sink = new DeliverySink(history + COUNTED_EVENTS, PROCESS_KEYS)
   const config = { destinations: { [DESTINATION]: { type: 'sqs', queueArn: queueArn(DESTINATION) } } } as const
   const options = {
     endpoint: await sink.listen(tools),

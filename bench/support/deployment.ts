@@ -5,7 +5,7 @@ import type { LocalStack } from '../../src/local/stack.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { holdToCpuShare } from './cpu-share.js'
 import { CALL_MS } from './handlers.js'
-import type { LedgerSink } from '../../test/rigs/ledger/sink.js'
+import type { DeliverySink } from '../../test/support/deliveries/sink.js'
 import { DESTINATION, buildSeriesSql, PAYLOAD } from './outboxes.js'
 import { startBenchStack, type StartStack } from './stack.js'
 
@@ -28,7 +28,7 @@ export interface Deployment {
  */
 export async function startDeployment(
   tools: RunTools,
-  sink: LedgerSink,
+  sink: DeliverySink,
   { engine = 'postgres', startStack }: { readonly engine?: EngineName; readonly startStack?: StartStack } = {},
 ): Promise<Deployment> {
   const relayPids = new Set<number>()

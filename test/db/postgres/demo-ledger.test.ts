@@ -21,8 +21,8 @@ let position = 0
 const receive = (id: number) =>
   fresh.query('INSERT INTO shop.received (place, order_id) VALUES ($1, $2)', [++position, id])
 const read = async () => {
-  const ledger = await readLedger(database)
-  return { ledger, broken: listViolatedGuarantees(ledger), text: formatLedger(ledger) }
+  const tally = await readLedger(database)
+  return { tally, broken: listViolatedGuarantees(tally), text: formatLedger(tally) }
 }
 
 it("the demo's report detects undelivered, lost, out-of-order and rolled-back orders", async () => {
@@ -44,7 +44,7 @@ it("the demo's report detects undelivered, lost, out-of-order and rolled-back or
   }
   const good = await read()
 
-  expect(good.ledger).toEqual({
+  expect(good.tally).toEqual({
     written: 3,
     delivered: 3,
     received: 3,

@@ -4,7 +4,7 @@ import { mutated } from '../../rigs/mutants/mutant.js'
 import { rulesOfTheQueue } from '../../rigs/mutants/queue.js'
 import { startPostgres, type LocalPostgres } from '../../../src/local/postgres/server.js'
 import { queueRig } from '../../support/database/queue-rig.js'
-import { REROUTE_TARGET } from '../races/race-ledger.js'
+import { REROUTE_TARGET } from '../races/race-record.js'
 import { runRace } from '../races/race.js'
 
 // These tests check the race itself: it must notice each broken rule. One engine is enough for that, and PostgreSQL is

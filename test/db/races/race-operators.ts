@@ -1,4 +1,4 @@
-import { CONFIGURED, LATE_ROUTE, ROUTED_DESTINATIONS, ROUTES } from './race-ledger.js'
+import { CONFIGURED, LATE_ROUTE, ROUTED_DESTINATIONS, ROUTES } from './race-record.js'
 import type { Race } from './race.js'
 
 /** Runs random operator actions and deployments, one at a time, alongside the relays. */

@@ -9,8 +9,8 @@ import type { Message, OutboxStore, Publisher, SqlExecutor } from '../../../src/
 import { relayPass, type RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
-import { entryName } from '../../rigs/ledger/ledger.js'
-import { DESTINATIONS } from './race-ledger.js'
+import { entryName } from '../../support/deliveries/judge.js'
+import { DESTINATIONS } from './race-record.js'
 import type { Race } from './race.js'
 
 /** The shortest lease that gives a relay time to send. */
@@ -95,7 +95,7 @@ function createPublisher(race: Race, destination: string, life: Life): Publisher
         if (race.injects(0.02)) {
           return { kind: 'refused', fault: 'unclear', code: 'InternalFailure', reason: 'not now' }
         }
-        const messageId = race.ledger.accept(id, destination)
+        const messageId = race.record.accept(id, destination)
         return race.injects(0.005) ? { kind: 'missing' } : { kind: 'accepted', messageId }
       })
       return race.injects(0.01) ? down : { kind: 'answered', entries } // Sometimes the response is lost.
@@ -179,7 +179,7 @@ function watchLeases(race: Race, store: OutboxStore): OutboxStore {
         outcomes.flatMap(([event, { kind }]) => {
           const place = entryName(event.id, destination)
           if (kind === 'failed') {
-            race.ledger.failed.add(place)
+            race.record.failed.add(place)
           }
           const holder = holders.get(place)
           if (holder?.token === event.lease.token) {

@@ -1,6 +1,6 @@
 // Reroutes whole keys while a service writes to them. ADR 59 promises that their events reach the target in order.
 import { setTimeout as pause } from 'node:timers/promises'
-import { REROUTE_TARGET } from './race-ledger.js'
+import { REROUTE_TARGET } from './race-record.js'
 import { tolerateOutage } from './race-operators.js'
 import type { Workload } from './race-services.js'
 import type { Race } from './race.js'

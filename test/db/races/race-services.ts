@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ServiceConnection } from '../../support/database/connection.js'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
-import type { EventType } from './race-ledger.js'
+import type { EventType } from './race-record.js'
 import type { Race } from './race.js'
 
 /**
@@ -25,7 +25,7 @@ const mixedWorkload: Workload = (random) => ({
 
 /** Simulates a service that runs transactions until the load stops. */
 export async function write(race: Race, workload = mixedWorkload): Promise<void> {
-  const { committed, messages } = race.ledger
+  const { committed, messages } = race.record
   while (race.isUnderLoad) {
     if (committed.size - messages.size > MAX_LEAD_EVENTS) {
       await pause(20)
@@ -53,7 +53,7 @@ export async function write(race: Race, workload = mixedWorkload): Promise<void>
 }
 
 async function runTransaction(race: Race, client: ServiceConnection, workload: Workload): Promise<undefined> {
-  const { ledger, random } = race
+  const { record, random } = race
   const ids: string[] = []
   await client.query('BEGIN')
 
@@ -69,14 +69,14 @@ async function runTransaction(race: Race, client: ServiceConnection, workload: W
   }
   if (random() < 0.2) {
     for (const id of ids) {
-      ledger.rolledBack.add(id)
+      record.rolledBack.add(id)
     }
     await client.query('ROLLBACK')
     return
   }
-  ledger.commits.push(...ids)
+  record.commits.push(...ids)
   await client.query('COMMIT')
   for (const id of ids) {
-    ledger.committed.add(id)
+    record.committed.add(id)
   }
 }

@@ -4,7 +4,7 @@ import type { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { seededRandom } from '../../../src/local/faults/faults.js'
 import type { QueueRig } from '../../support/database/queue-rig.js'
-import { CONFIGURED, LATE_ROUTE, RaceLedger, ROUTES } from './race-ledger.js'
+import { CONFIGURED, LATE_ROUTE, RaceRecord, ROUTES } from './race-record.js'
 import { queryEventIds, operate, sendAll } from './race-operators.js'
 import { relay } from './race-relays.js'
 import { reroutedWorkload, rerouteKeys } from './race-reroutes.js'
@@ -39,7 +39,7 @@ export class Race {
   /** While this is true, services write and faults are injected. */
   isUnderLoad = true
   readonly end = new AbortController()
-  readonly ledger = new RaceLedger()
+  readonly record = new RaceRecord()
   readonly poison = new Set<string>()
   readonly downUntilMs = new Map<string, number>()
   /** Maps an entry name to the claim that holds it. */
@@ -108,7 +108,7 @@ export async function runRace(options: RaceOptions): Promise<RaceResult> {
   const rerouting = rerouteKeys(race)
 
   const endMs = performance.now() + seconds * 1000
-  const { committed, messages } = race.ledger
+  const { committed, messages } = race.record
   const isOver = () =>
     performance.now() > endMs + (Math.min(committed.size, messages.size) < MIN_EVENTS ? OVERTIME_MS : 0)
   const hasFailed = () => [...race.violations].some((violation) => stopAt.test(violation))
@@ -133,7 +133,7 @@ export async function runRace(options: RaceOptions): Promise<RaceResult> {
   race.end.abort()
   await Promise.all([...relays, rerouting, ...race.lateRepeats])
 
-  const violations = [...race.violations, ...(isDrained ? await race.ledger.judge(rig) : [])]
+  const violations = [...race.violations, ...(isDrained ? await race.record.judge(rig) : [])]
   const counts = { committed: committed.size, messages: messages.size, ...race.counts }
   return { violations, errors: [...race.errors], counts }
 }

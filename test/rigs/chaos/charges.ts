@@ -1,4 +1,4 @@
-import { entryName } from '../ledger/ledger.js'
+import { entryName } from '../../support/deliveries/judge.js'
 import { MISSING_CODE, type EventResponse } from './responses.js'
 import type { SettledEvent } from './evidence.js'
 import { faultClassByCode } from './faults.js'

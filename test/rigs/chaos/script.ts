@@ -2,7 +2,7 @@
 import { createWriteStream } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { withTools, type RunTools } from '../../../scripts/support/cleanup.js'
-import type { Interval } from '../ledger/ledger.js'
+import type { Interval } from '../../support/deliveries/judge.js'
 
 // The SDK would print seven lines about Node.js 20.
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'

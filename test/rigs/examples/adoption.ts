@@ -1,5 +1,5 @@
 // Adopts a service's table under load, as a team would: the poller stops, a backlog builds up, and the command in the
-// example's SQL file takes over. The ledger then checks the combined deliveries of the poller and the relay.
+// example's SQL file takes over. The rig then checks the combined deliveries of the poller and the relay.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,7 +13,7 @@ import type { PlainSql } from '../../../src/local/server/contract.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import { startProcessRig } from '../../support/commands/relay-process.js'
-import { Arrivals, judgeLedger } from '../ledger/ledger.js'
+import { Arrivals, judgeDeliveries } from '../../support/deliveries/judge.js'
 
 const POLLED_ORDERS = 50
 const BACKLOG_ORDERS = 600
@@ -158,7 +158,7 @@ function judge(orders: readonly Order[], payloads: readonly string[]): void {
   for (const payload of payloads) {
     arrivals.record(String((JSON.parse(payload) as { orderId: number }).orderId), DESTINATION)
   }
-  const { figures, violations } = judgeLedger(
+  const { figures, violations } = judgeDeliveries(
     orders.map(({ id, customer }) => ({
       id: String(id),
       destination: DESTINATION,

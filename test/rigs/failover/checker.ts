@@ -1,7 +1,7 @@
 import { effectName } from '../chaos/consumers/effects.js'
 import type { CommittedEvent, Evidence } from '../chaos/evidence.js'
 import type { WriteResults } from '../chaos/writers.js'
-import { Arrivals, entryName, judgeLedger } from '../ledger/ledger.js'
+import { Arrivals, entryName, judgeDeliveries } from '../../support/deliveries/judge.js'
 import { DESTINATION, type ScenarioResult } from './scenario.js'
 
 /** What the writers, the consumer and the last primary recorded. */
@@ -40,9 +40,9 @@ export function checkEvidence(evidence: FailoverEvidence): ScenarioResult {
   }
 }
 
-function judgeArrivals({ committed }: FailoverEvidence, arrivals: Arrivals): ReturnType<typeof judgeLedger> {
+function judgeArrivals({ committed }: FailoverEvidence, arrivals: Arrivals): ReturnType<typeof judgeDeliveries> {
   const inCommitOrder = committed.toSorted((a, b) => a.committedUs - b.committedUs || a.nr - b.nr)
-  return judgeLedger(
+  return judgeDeliveries(
     inCommitOrder.map(({ id, key }) => ({ id, key, destination: DESTINATION, arrival: arrivals.of(id, DESTINATION) })),
   )
 }
@@ -60,7 +60,7 @@ function findUnexpectedEvents({ committed, results, receivedIds }: FailoverEvide
   ]
 }
 
-/** The effects must satisfy the same ledger as the messages, but without duplicates. */
+/** The effects must satisfy the same checks as the messages, but without duplicates. */
 function findWrongEffects(evidence: FailoverEvidence): readonly string[] {
   const idsByEffect = new Map([...evidence.receivedIds].map((id) => [effectName(entryName(id, DESTINATION), ''), id]))
   const effects = new Arrivals()

@@ -6,7 +6,7 @@ import * as mysqlClient from '../../../src/client/drivers/mysql2.js'
 import * as pgClient from '../../../src/client/drivers/pg.js'
 import type { HandleOptions } from '../../../src/client/inbox/inbox.js'
 import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
-import { Arrivals, entryName } from '../ledger/ledger.js'
+import { Arrivals, entryName } from '../../support/deliveries/judge.js'
 import type { Database } from './database.js'
 import { DESTINATION, type Destination } from './scenario.js'
 

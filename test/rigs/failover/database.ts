@@ -51,7 +51,7 @@ export async function startPostgresServer(tools: RunTools, options: PostgresOpti
   const server = await startPostgres({
     ...options,
     binDirectory: process.env['OUTBOX_POSTGRES_BIN'],
-    // The ledger reads the commit order from the commit timestamps.
+    // The checker reads the commit order from the commit timestamps.
     settings: ['track_commit_timestamp=on', 'fsync=off', ...(options.settings ?? [])],
   })
   killAtEnd(server, tools)

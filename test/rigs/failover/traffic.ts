@@ -50,7 +50,7 @@ export async function startTraffic(options: TrafficOptions, tools: RunTools): Pr
   const config = { relay, destinations: { [DESTINATION]: destination.config } }
   const relays = await prepareRelays({ runtime, database, awsEndpoint: aws.endpoint, config, log }, tools)
   await relays.install()
-  await installConsumerAndLedger(database)
+  await installInboxAndRigTables(database)
 
   const methods = runtime === 'lambda' ? (['sql', 'writer'] as const) : (['sql'] as const)
   const writers = new Writers({ database, dataApi: aws.dataApi, methods, log })
@@ -64,7 +64,7 @@ export async function startTraffic(options: TrafficOptions, tools: RunTools): Pr
   return traffic
 }
 
-async function installConsumerAndLedger({ primary, url }: Database): Promise<void> {
+async function installInboxAndRigTables({ primary, url }: Database): Promise<void> {
   const { exitCode, output } = await runCli(url, ['migrate', '--inbox'])
   if (exitCode !== 0) {
     throw new Error(`the inbox was not installed: ${output}`)

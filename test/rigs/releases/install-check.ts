@@ -187,15 +187,15 @@ const steps: readonly Step[] = [
     name: `outbox demo delivers every event in order in the ${source} installation`,
     async check() {
       const output = await run(project, ['node_modules/.bin/outbox', 'demo', '--json'])
-      const ledger = JSON.parse(/^\{.*\}$/m.exec(output)?.[0] ?? '{}') as Record<
+      const tally = JSON.parse(/^\{.*\}$/m.exec(output)?.[0] ?? '{}') as Record<
         'written' | 'delivered' | 'lost' | 'outOfOrder',
         number
       >
       assert(
-        ledger.written > 0 && ledger.delivered === ledger.written && ledger.lost === 0 && ledger.outOfOrder === 0,
+        tally.written > 0 && tally.delivered === tally.written && tally.lost === 0 && tally.outOfOrder === 0,
         output,
       )
-      return `${ledger.written} events written and delivered`
+      return `${tally.written} events written and delivered`
     },
   })),
 ]

@@ -8,8 +8,8 @@ import { waitOrWarn } from '../../../scripts/support/poll.js'
 import { engineNames, holdSnapshot } from '../chaos/engine/sql.js'
 import { oneOf, wholeNumber } from '../chaos/options.js'
 import { runScript, type ScriptResult } from '../chaos/script.js'
-import { judgeLedger, type LedgerEntry } from '../ledger/ledger.js'
-import { LedgerSink } from '../ledger/sink.js'
+import { judgeDeliveries, type Delivery } from '../../support/deliveries/judge.js'
+import { DeliverySink } from '../../support/deliveries/sink.js'
 import { runtimes, type Usage } from './runtimes.js'
 
 const USAGE = `npm run soak -- [--engine postgres|mysql] [--rate 20] [--minutes 30] [--snapshot none|half|all]
@@ -55,7 +55,7 @@ function readOptions() {
 async function soak(options: SoakOptions, tools: RunTools): Promise<ScriptResult> {
   const { engine, rate, minutes, keys, maxWaitSeconds } = options
   const events = rate * minutes * 60
-  const sink = new LedgerSink(events, keys)
+  const sink = new DeliverySink(events, keys)
   const relays = await runtimes[options.runtime].start(engine, sink, tools)
 
   // Every fifth event has no key.
@@ -131,7 +131,7 @@ async function soak(options: SoakOptions, tools: RunTools): Promise<ScriptResult
     }
   }
 
-  function* entries(): Generator<LedgerEntry> {
+  function* entries(): Generator<Delivery> {
     for (const [number, committedMs] of committedAtMs.entries()) {
       const limit = { committedMs, allowedMs: maxWaitSeconds * 1000 }
       yield { id: String(number), destination: 'queue', key: getKey(number), arrival: sink.arrivalOf(number), limit }
@@ -142,12 +142,12 @@ async function soak(options: SoakOptions, tools: RunTools): Promise<ScriptResult
   await waitOrWarn('the last events', DRAIN_SECONDS, () => sink.arrived === events)
   await releaseSnapshot?.()
 
-  const ledger = judgeLedger(entries(), { untilMs: performance.now() })
+  const verdict = judgeDeliveries(entries(), { untilMs: performance.now() })
   const backlogMs = oldestBacklogMs(0)
   const usage = judgeUsage(samples, minutes)
   const figures = {
-    ...ledger.figures,
-    waitedTooLong: ledger.waits.waitedTooLong,
+    ...verdict.figures,
+    waitedTooLong: verdict.waits.waitedTooLong,
     oldestBacklogMs: backlogMs,
     ...usage.figures,
   }
@@ -158,7 +158,7 @@ async function soak(options: SoakOptions, tools: RunTools): Promise<ScriptResult
       : []),
     ...usage.violations,
     ...relays.violations(),
-    ...ledger.violations,
+    ...verdict.violations,
   ]
   return { lines: [JSON.stringify({ ...options, writtenPerSecond, ...figures })], violations }
 }

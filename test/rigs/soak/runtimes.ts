@@ -9,7 +9,7 @@ import type { PlainSql } from '../../../src/local/server/contract.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { chaosSql } from '../chaos/engine/sql.js'
 import { ProcessFleet } from '../chaos/process-fleet.js'
-import type { LedgerSink, Reaction } from '../ledger/sink.js'
+import type { DeliverySink, Reaction } from '../../support/deliveries/sink.js'
 
 export interface Usage {
   /** The relay's resident memory. */
@@ -42,7 +42,7 @@ const EVENTS_PER_CRASH = 100_000
 const FAULT_RATE = 0.002
 
 /** Starts one `outbox run` with the default settings, and a retention so short that cleanup has work. */
-async function startProcess(engine: EngineName, sink: LedgerSink, tools: RunTools): Promise<Relays> {
+async function startProcess(engine: EngineName, sink: DeliverySink, tools: RunTools): Promise<Relays> {
   await build()
   const server = await (engine === 'mysql'
     ? startMysql()
@@ -100,7 +100,7 @@ async function startProcess(engine: EngineName, sink: LedgerSink, tools: RunTool
 }
 
 /** Starts a default deployment with relay crashes and failing calls. The rate must be high enough to start helpers. */
-async function startLambdas(engine: EngineName, sink: LedgerSink, tools: RunTools): Promise<Relays> {
+async function startLambdas(engine: EngineName, sink: DeliverySink, tools: RunTools): Promise<Relays> {
   const { stack, database, logged, killRelay } = await startDeployment(tools, sink, { engine })
   let crashes = 0
   sink.react = (): Reaction => {

@@ -2,7 +2,7 @@ import { eventHandler } from '../../../src/client/inbox/event-handler.js'
 import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
 import type { ShopDatabase } from './database.js'
 
-/** Each event's payload contains its index in the ledger. */
+/** Each event's payload contains its index in `shop.committed`. */
 export type ShopMessage = Pick<ReceivedEvent<{ readonly n: number }>, 'id' | 'replayid' | 'data'>
 
 /** What a consumer does with each event type. `*` stands for all other types. */

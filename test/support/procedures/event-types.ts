@@ -39,7 +39,7 @@ export function limitToTypes(name: string, ...types: readonly string[]) {
  * each event that becomes due from now on.
  */
 export function splitBetweenConsumers(shop: Shop, movedType: string) {
-  const firstIndex = shop.ledger.length
+  const firstIndex = shop.committed.length
   return ({ n, type, isScheduled, consumers }: ShopEvent) => {
     const bystanders = without(without(consumers, 'former'), 'successor')
     if (type !== movedType || (n < firstIndex && isScheduled !== true)) {

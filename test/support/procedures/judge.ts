@@ -1,15 +1,15 @@
-// Compares what took effect on each consumer with the shop's ledger.
-import { Arrivals, judgeLedger } from '../../rigs/ledger/ledger.js'
+// Compares what took effect on each consumer with the shop's committed events.
+import { Arrivals, judgeDeliveries } from '../deliveries/judge.js'
 import type { Consumer } from './consumer.js'
 import type { Incident } from './row.js'
 import type { Shop, ShopEvent } from './shop.js'
 
 /** Returns one line per consumer and type of violation. */
-export function judge({ ledger, targets }: Shop, { intended, disorder }: Incident, section: string): string[] {
+export function judge({ committed, targets }: Shop, { intended, disorder }: Incident, section: string): string[] {
   return Object.values(targets.consumers).flatMap((consumer) => {
-    const expectedEvents = ledger.filter((event) => (intended?.(event) ?? event.consumers).includes(consumer.name))
+    const expectedEvents = committed.filter((event) => (intended?.(event) ?? event.consumers).includes(consumer.name))
     const isExcused = disorder?.at.includes(consumer.name) === true && disorder.warning.test(section)
-    return Object.entries(countViolations(consumer, expectedEvents, ledger))
+    return Object.entries(countViolations(consumer, expectedEvents, committed))
       .filter(([kind, count]) => count > 0 && !(isExcused && kind === 'out of order'))
       .map(([kind, count]) => `${consumer.name}: ${count} ${kind}, of ${expectedEvents.length} events`)
   })
@@ -18,7 +18,7 @@ export function judge({ ledger, targets }: Shop, { intended, disorder }: Inciden
 function countViolations(
   { name, effects, keepsOrder }: Consumer,
   expectedEvents: readonly ShopEvent[],
-  ledger: readonly ShopEvent[],
+  committed: readonly ShopEvent[],
 ) {
   const arrivals = new Arrivals()
   for (const { data } of effects) {
@@ -26,7 +26,7 @@ function countViolations(
   }
 
   const findArrival = ({ n }: ShopEvent) => arrivals.of(String(n), name)
-  const { figures } = judgeLedger(
+  const { figures } = judgeDeliveries(
     expectedEvents.map((event) => ({
       id: String(event.n),
       destination: name,
@@ -38,7 +38,7 @@ function countViolations(
   const expectedSet = new Set(expectedEvents)
   return {
     lost: figures.lost,
-    'not meant for it': ledger.filter((event) => findArrival(event) !== undefined && !expectedSet.has(event)).length,
+    'not meant for it': committed.filter((event) => findArrival(event) !== undefined && !expectedSet.has(event)).length,
     // With an inbox, these came under a new id or with --again, or their records were gone.
     'handled twice': figures.duplicates,
     'out of order': figures.outOfOrder,

@@ -19,7 +19,7 @@ export interface NewEvent {
 }
 
 export interface ShopEvent extends NewEvent {
-  /** The event's index in the ledger. */
+  /** The event's index in `shop.committed`. */
   readonly n: number
   /** Where the routes sent it when it was written. */
   readonly destinations: readonly string[]
@@ -79,7 +79,7 @@ export async function openShop(database: ShopDatabase): Promise<Shop> {
 
 export class Shop {
   /** All committed events in commit order. */
-  readonly ledger: ShopEvent[] = []
+  readonly committed: ShopEvent[] = []
   /** The events that the service writes between every two steps. */
   traffic = BYSTANDERS
   isWriting = true
@@ -142,10 +142,10 @@ export class Shop {
   async write(...events: readonly NewEvent[]): Promise<ShopEvent[]> {
     const written = events.map((event, index) => {
       const destinations = this.#resolveDestinations(event)
-      return { ...event, n: this.ledger.length + index, destinations, consumers: this.#listConsumers(destinations) }
+      return { ...event, n: this.committed.length + index, destinations, consumers: this.#listConsumers(destinations) }
     })
     await this.insert(written)
-    this.ledger.push(...written)
+    this.committed.push(...written)
     return written
   }
 
@@ -207,7 +207,7 @@ export class Shop {
   /** Simulates a day passing so that scheduled events become due. */
   async passADay(): Promise<void> {
     const { query, dialect } = this.database
-    for (const event of this.ledger) {
+    for (const event of this.committed) {
       if (event.isScheduled === true) {
         event.consumers = this.#listConsumers(event.destinations)
       }

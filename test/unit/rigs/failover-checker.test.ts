@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { checkEvidence, type FailoverEvidence } from '../../rigs/failover/checker.js'
-import { Arrivals } from '../../rigs/ledger/ledger.js'
+import { Arrivals } from '../../support/deliveries/judge.js'
 
 /** `a1` committed before `a2`, although its row was inserted later. */
 const committed = [

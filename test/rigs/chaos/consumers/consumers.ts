@@ -5,7 +5,7 @@ import { parseResourceName } from '../../../../src/local/protocol/service-call.j
 import { toSqsEventRecord, type SqsEventRecord } from '../../../../src/local/sqs/lambda-event.js'
 import type { ReceivedMessage } from '../../../../src/local/sqs/sqs.js'
 import type { LocalStackDescription } from '../../../../src/local/stack.js'
-import { entryName } from '../../ledger/ledger.js'
+import { entryName } from '../../../support/deliveries/judge.js'
 import type { Evidence } from '../evidence.js'
 import { effectName, type QueuedMessage } from './effects.js'
 import { functionTimeoutMs, type ConsumerFaults } from './faults.js'

@@ -7,7 +7,7 @@ import type { ReceivedEvent } from '../../../../src/core/model/received-event.js
 import { createRdsDataClient } from '../../../../src/db/data-api/client.js'
 import type { SqsEventRecord } from '../../../../src/local/sqs/lambda-event.js'
 import type { LocalStackDescription } from '../../../../src/local/stack.js'
-import { entryName } from '../../ledger/ledger.js'
+import { entryName } from '../../../support/deliveries/judge.js'
 import { effectName } from './effects.js'
 import type { Invocation } from './faults.js'
 

@@ -6,7 +6,7 @@ import { startBenchStack } from '../../../../bench/support/stack.js'
 import { eraseEvents, type DataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { SqlError } from '../../../../src/core/model/errors.js'
 import { applyAction } from '../../../../src/store/actions/actions.js'
-import { Arrivals, judgeLedger } from '../../ledger/ledger.js'
+import { Arrivals, judgeDeliveries } from '../../../support/deliveries/judge.js'
 import { chaosSql } from '../engine/sql.js'
 import { chaosDatabase } from '../evidence.js'
 import { Injector } from '../injector.js'
@@ -136,7 +136,7 @@ export async function runErasure(options: Omit<ChaosOptions, 'scenario'>, tools:
   await fleet.stop()
   await Promise.all(services.map((service) => service.end()))
 
-  const ledger = judgeLedger(
+  const verdict = judgeDeliveries(
     services.flatMap(({ kept }) =>
       kept.flatMap(({ id, key }) =>
         destinations.map((destination) => ({ id, key, destination, arrival: arrivals.of(id, destination) })),
@@ -151,8 +151,8 @@ export async function runErasure(options: Omit<ChaosOptions, 'scenario'>, tools:
   }
 
   return {
-    figures: { ...ledger.figures, ...totals, faultsInjected: injector.total },
-    violations: [...violations, ...ledger.violations, ...crashes],
+    figures: { ...verdict.figures, ...totals, faultsInjected: injector.total },
+    violations: [...violations, ...verdict.violations, ...crashes],
   }
 }
 

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { configure } from '../../../../src/store/routing/configure.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
-import { Arrivals, judgeLedger, type LedgerStats } from '../../ledger/ledger.js'
+import { Arrivals, judgeDeliveries, type DeliveryStats } from '../../../support/deliveries/judge.js'
 import { ProcessFleet } from '../process-fleet.js'
 import { kafkaTarget, rabbitmqTarget, sqsTarget, webhookTarget, type Target } from './targets.js'
 
@@ -12,7 +12,7 @@ export interface FanOutOptions {
   readonly relays: number
 }
 
-interface DestinationResult extends LedgerStats {
+interface DestinationResult extends DeliveryStats {
   /** No event is at fault in this run, so every attempt that was charged counts. */
   readonly wronglyCharged: number
   readonly stuck: number
@@ -142,13 +142,13 @@ export function findFanOutViolations({ destinations, relaysKilled, crashes }: Fa
 }
 
 /** Events are committed in numeric order, and event `n` has the key `n % keys`. */
-function judgeMessages(destination: string, bodies: readonly string[], { events, keys }: FanOutOptions): LedgerStats {
+function judgeMessages(destination: string, bodies: readonly string[], { events, keys }: FanOutOptions): DeliveryStats {
   const arrivals = new Arrivals()
   for (const body of bodies) {
     arrivals.record(String((JSON.parse(body) as { data: { n: number } }).data.n), destination)
   }
   const ids = Array.from({ length: events }, (_, n) => String(n))
-  return judgeLedger(
+  return judgeDeliveries(
     ids.map((id, n) => ({ id, destination, key: `key-${n % keys}`, arrival: arrivals.of(id, destination) })),
   ).figures
 }

@@ -7,7 +7,13 @@ import { systemClock } from '../../../../src/db/shared/system-clock.js'
 import { queueArn } from '../../../../src/local/config/resources.js'
 import { migrate } from '../../../../src/store/migrate/migrator.js'
 import { configure } from '../../../../src/store/routing/configure.js'
-import { Arrivals, coveredMs, judgeLedger, type Interval, type LedgerEntry } from '../../ledger/ledger.js'
+import {
+  Arrivals,
+  coveredMs,
+  judgeDeliveries,
+  type Interval,
+  type Delivery,
+} from '../../../support/deliveries/judge.js'
 import { chaosSql, holdSnapshot, type ServiceConnection } from '../engine/sql.js'
 import type { ChaosOptions } from '../options.js'
 import { createChaosRandom } from '../random.js'
@@ -168,10 +174,10 @@ class SnapshotRun {
     const events = this.#services.flatMap(({ expected }) => expected)
     const rejectionsMs = this.#rejectionsByKey(events)
     const entries = events.map((event) =>
-      this.#toLedgerEntry(event, rejectionsMs.get(event.key ?? getEventName(event)) ?? []),
+      this.#toDelivery(event, rejectionsMs.get(event.key ?? getEventName(event)) ?? []),
     )
-    const ledger = judgeLedger(entries, { uncounted: stalls, untilMs: runInterval.toMs })
-    const { longestWaitMs: withStallsMs } = judgeLedger(entries, { untilMs: runInterval.toMs }).waits
+    const verdict = judgeDeliveries(entries, { uncounted: stalls, untilMs: runInterval.toMs })
+    const { longestWaitMs: withStallsMs } = judgeDeliveries(entries, { untilMs: runInterval.toMs }).waits
 
     const count = (kind: ExpectedEvent['kind']): number => events.filter((event) => event.kind === kind).length
     const covered = {
@@ -185,7 +191,7 @@ class SnapshotRun {
     const floorsPercent = Math.round((100 * this.#floorSamples.filter(Boolean).length) / this.#floorSamples.length)
     const stalledPercent = Math.round((100 * coveredMs(runInterval, stalls)) / (runInterval.toMs - runInterval.fromMs))
     return {
-      figures: { ...ledger.figures, stuck, ...ledger.waits, withStallsMs, ...covered, floorsPercent, stalledPercent },
+      figures: { ...verdict.figures, stuck, ...verdict.waits, withStallsMs, ...covered, floorsPercent, stalledPercent },
       violations: [
         ...(floorsPercent < 50
           ? [`floors were in use for only ${floorsPercent} % of the time under the snapshot`]
@@ -195,7 +201,7 @@ class SnapshotRun {
         ),
         ...this.#relays.crashes,
         ...(stuck > 0 ? [`stuck: ${stuck} events`] : []),
-        ...ledger.violations,
+        ...verdict.violations,
       ],
     }
   }
@@ -264,7 +270,7 @@ class SnapshotRun {
   }
 
   /**
-   * A rejected event delays its entire key, but the ledger only tracks order within one type and ignores replays.
+   * A rejected event delays its entire key, but the judge only tracks order within one type and ignores replays.
    * Rejections of an event without a key are stored under the event's name.
    */
   #rejectionsByKey(events: readonly ExpectedEvent[]): Map<string, number[]> {
@@ -276,7 +282,7 @@ class SnapshotRun {
     return byKey
   }
 
-  #toLedgerEntry(event: ExpectedEvent, rejectionsMs: readonly number[]): LedgerEntry {
+  #toDelivery(event: ExpectedEvent, rejectionsMs: readonly number[]): Delivery {
     const { id, key, type, kind, committedMs } = event
     const name = getEventName(event)
     const excuses = [

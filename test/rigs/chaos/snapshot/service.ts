@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { nextEventId } from '../../../../src/client/writer/event-id.js'
 import type { SqlExecutor } from '../../../../src/core/ports/index.js'
-import type { Arrivals } from '../../ledger/ledger.js'
+import type { Arrivals } from '../../../support/deliveries/judge.js'
 import type { ServiceConnection } from '../engine/sql.js'
 import { operate } from '../operators.js'
 import type { Random } from '../random.js'

@@ -49,7 +49,7 @@ export const actionRows: readonly Row[] = [
       // Check before the scheduled events become due, which would also release the blocked keys.
       const checkOnlyScheduledEventsWait = () => {
         const handled = new Set(shop.consumer('orders').effects.map(({ data }) => data.n))
-        const events = shop.ledger.filter(({ consumers }) => consumers.includes('orders'))
+        const events = shop.committed.filter(({ consumers }) => consumers.includes('orders'))
         expect(events.filter(({ n }) => !handled.has(n))).toEqual(events.filter(({ isScheduled }) => isScheduled))
       }
       return {
@@ -71,7 +71,7 @@ export const actionRows: readonly Row[] = [
       let firstCorrect = Infinity
       const rollBack = async () => {
         values['<end>'] = await shop.now()
-        firstCorrect = shop.ledger.length
+        firstCorrect = shop.committed.length
         shop.isRelayRunning = true
       }
 

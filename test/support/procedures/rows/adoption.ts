@@ -178,7 +178,7 @@ export const adoptionRows: readonly Row[] = [
         prose: [
           ...stopAndStart(shop),
           [/run `--undo`/, table.undo],
-          [/load the rows/, () => shop.insert(shop.ledger.slice(0, 10))],
+          [/load the rows/, () => shop.insert(shop.committed.slice(0, 10))],
           [/adopt the table again/, (reader) => table.adopt(optionsAfterUndo(PENDING, reader))],
         ],
       }

@@ -23,7 +23,7 @@ export const changeRows: readonly Row[] = [
         await shop.deploy({ accounting: await shop.targets.fifoQueue('accounting') })
         shop.consumer('accounting').isRunning = false
         await shop.replaceRoutes(parseRoutes(text))
-        firstIndex = shop.ledger.length
+        firstIndex = shop.committed.length
       }
 
       return {

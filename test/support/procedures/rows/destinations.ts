@@ -134,7 +134,7 @@ export const destinationRows: readonly Row[] = [
           [
             /Add a destination/,
             async ({ text }) => {
-              const first = shop.ledger.length
+              const first = shop.committed.length
               isOwed = (n, destination) =>
                 n >= first && (destination === undefined || !text.includes('specifies its `destination`'))
               await shop.deploy({ s3: await shop.targets.fifoQueue('s3') })

@@ -1,4 +1,4 @@
-import { Arrivals, entryName, judgeLedger, type LedgerEntry } from '../../rigs/ledger/ledger.js'
+import { Arrivals, entryName, judgeDeliveries, type Delivery } from '../../support/deliveries/judge.js'
 import type { QueueCalls } from '../../support/database/queue-rig.js'
 
 export const ROUTES = [
@@ -20,7 +20,7 @@ export const DESTINATIONS = [...ROUTED_DESTINATIONS, REROUTE_TARGET]
 export const CONFIGURED = [...DESTINATIONS, 'idle', 'aside']
 
 /** Records the services' transaction outcomes and the messages that destinations received. */
-export class RaceLedger {
+export class RaceRecord {
   /** Event IDs ordered by when their COMMIT was sent. Keys are locked until commit, so this is the commit order. */
   readonly commits: string[] = []
   readonly committed = new Set<string>()
@@ -77,7 +77,7 @@ export class RaceLedger {
     const inOrder = [...new Set([...this.commits, ...byId.keys()])].flatMap((id) => byId.get(id) ?? [])
     const entries = inOrder.flatMap(({ id, type, key }) => {
       const { to } = [...ROUTES, LATE_ROUTE].find(({ eventType }) => eventType === type) ?? LATE_ROUTE
-      return [to, movedWithKey.has(id) ? REROUTE_TARGET : []].flat().map((destination): LedgerEntry => {
+      return [to, movedWithKey.has(id) ? REROUTE_TARGET : []].flat().map((destination): Delivery => {
         const entryKey = entryName(id, destination)
         // An operator may have taken the event from the queue of unrouted ones before it got its route.
         const exit = findExit(id, destination) ?? (findExit(id, '') === undefined ? undefined : 'removed')
@@ -103,7 +103,7 @@ export class RaceLedger {
           return outcome === 'delivered' && this.messages.get(messageId ?? '') !== entryName(id, destination)
         })
         .map(({ id, destination }) => `recorded as delivered, and never accepted: ${entryName(id, destination)}`),
-      ...judgeLedger(entries).violations,
+      ...judgeDeliveries(entries).violations,
     ]
   }
 }

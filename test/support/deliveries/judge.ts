@@ -16,11 +16,11 @@ export interface Arrival {
 }
 
 /** A committed event at one of its destinations. */
-export interface LedgerEntry {
+export interface Delivery {
   readonly id: string
   readonly destination: string
   /**
-   * Entries with the same key and destination must arrive in the order of the ledger. It is null if no order is
+   * Entries with the same key and destination must arrive in the order of the list. It is null if no order is
    * promised.
    */
   readonly key: string | null
@@ -39,7 +39,7 @@ export interface WaitLimit {
   readonly excuses?: readonly Interval[]
 }
 
-export interface LedgerOptions {
+export interface JudgeOptions {
   /** Intervals to exclude from all waits, such as machine stalls. */
   readonly uncounted?: readonly Interval[]
   /** No wait counts beyond this time. */
@@ -53,7 +53,7 @@ export interface LateEvent {
   readonly allowedMs: number
 }
 
-export interface LedgerStats {
+export interface DeliveryStats {
   /** The number of entries. An event with two destinations counts twice. */
   readonly committed: number
   readonly lost: number
@@ -63,8 +63,8 @@ export interface LedgerStats {
   readonly duplicates: number
 }
 
-export interface LedgerVerdict {
-  readonly figures: LedgerStats
+export interface DeliveryVerdict {
+  readonly figures: DeliveryStats
   readonly waits: {
     /** The number of events whose wait was judged. */
     readonly judged: number
@@ -80,7 +80,7 @@ export interface LedgerVerdict {
 export const entryName = (id: string, destination: string): string => `${id} at ${destination}`
 
 /** Judges entries, which come in commit order within each key. It reads them once, so a long run can generate them. */
-export function judgeLedger(entries: Iterable<LedgerEntry>, options: LedgerOptions = {}): LedgerVerdict {
+export function judgeDeliveries(entries: Iterable<Delivery>, options: JudgeOptions = {}): DeliveryVerdict {
   const lost: string[] = []
   const outOfOrder: string[] = []
   const late: LateEvent[] = []
@@ -137,7 +137,7 @@ class KeyHeads {
   readonly #freeMsByKey = new Map<string, number>()
 
   /** Adds the next entry. Returns the time when all earlier entries with its key had arrived, which can be Infinity. */
-  add({ key, destination, arrival, isRemoved }: LedgerEntry): number {
+  add({ key, destination, arrival, isRemoved }: Delivery): number {
     if (key === null) {
       return -Infinity
     }
@@ -154,7 +154,7 @@ function measureWait(
   headMs: number,
   arrival: Arrival | undefined,
   { committedMs, allowedMs, excuses = [] }: WaitLimit,
-  { uncounted = [], untilMs = Infinity }: LedgerOptions,
+  { uncounted = [], untilMs = Infinity }: JudgeOptions,
 ): number | undefined {
   let startMs = Math.max(headMs, committedMs)
   if (startMs >= untilMs) {

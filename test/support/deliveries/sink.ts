@@ -2,13 +2,13 @@ import { createServer, type ServerResponse } from 'node:http'
 import { REQUEST_MS } from '../../../bench/support/handlers.js'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { listen } from '../../../scripts/support/ports.js'
-import { judgeLedger, type Arrival, type LedgerVerdict } from './ledger.js'
+import { judgeDeliveries, type Arrival, type DeliveryVerdict } from './judge.js'
 
 /** `crash` kills the relay that sent the request. `drop-reply` accepts the messages, and then cuts the connection. */
 export type Reaction = 'accept' | 'throttle' | 'drop-reply' | 'crash'
 
 /** An SQS endpoint for events with `event#<number>` in the payload. At 20 bytes per event, it can track millions. */
-export class LedgerSink {
+export class DeliverySink {
   /** The time of each event's first arrival, by `performance.now()`. */
   readonly arrivedAtMs: Float64Array
   readonly #lastMs: Float64Array
@@ -34,8 +34,8 @@ export class LedgerSink {
    * Judges loss and order, given that events were committed in the order of their numbers, each with the key
    * `n % keys`.
    */
-  judge(): LedgerVerdict {
-    return judgeLedger(
+  judge(): DeliveryVerdict {
+    return judgeDeliveries(
       Array.from(this.#counts, (_, n) => ({
         id: `${n}`,
         destination: 'queue',

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { withTools } from '../../../scripts/support/cleanup.js'
 import { findFanOutViolations } from '../../rigs/chaos/fan-out/rig.js'
-import { Arrivals, coveredMs, judgeLedger } from '../../rigs/ledger/ledger.js'
-import { LedgerSink } from '../../rigs/ledger/sink.js'
+import { Arrivals, coveredMs, judgeDeliveries } from '../../support/deliveries/judge.js'
+import { DeliverySink } from '../../support/deliveries/sink.js'
 
-// oracles.test.ts covers the ledger's exemptions.
+// oracles.test.ts covers the judge's exemptions.
 
 it.each([
   ['accepts reordering across different keys', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
@@ -35,11 +35,11 @@ it.each([
     arrival: arrivals.of(id, 'queue'),
   }))
 
-  const { figures, violations } = judgeLedger(entries)
+  const { figures, violations } = judgeDeliveries(entries)
   expect(figures).toEqual({ committed: 4, ...expected })
   expect(violations).toHaveLength(expected.lost + expected.outOfOrder)
 
-  const sink = new LedgerSink(4, 2)
+  const sink = new DeliverySink(4, 2)
   await withTools('sink', async (tools) => {
     await fetch(await sink.listen(tools), { method: 'POST', body: numbers.map((number) => `event#${number}`).join() })
   })
@@ -66,7 +66,7 @@ it.each([
     limit: { committedMs: 0, allowedMs: 1000, excuses },
   }
 
-  expect(judgeLedger([entry], options).waits).toMatchObject({ judged: 1, waitedTooLong })
+  expect(judgeDeliveries([entry], options).waits).toMatchObject({ judged: 1, waitedTooLong })
 })
 
 it('coveredMs counts overlapping intervals once and ignores time outside the range', () => {
