@@ -5,10 +5,10 @@ import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
 import { waitFor } from '../../scripts/support/poll.js'
 import { DeliverySink } from '../../test/support/deliveries/sink.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
-import { startDeployment } from '../support/deployment.js'
+import { startDeployment } from '../../test/support/load/deployment.js'
 import { RELEASE } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
-import type { StartStack } from '../support/stack.js'
+import type { StartStack } from '../../test/support/load/stack.js'
 import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
 
 const KEYS = 10_000

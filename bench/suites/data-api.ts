@@ -5,9 +5,9 @@ import type { DatabaseHandle } from '../../src/db/shared/handle.js'
 import type { LocalStackDescription } from '../../src/local/stack.js'
 import { startOutbox } from '../../test/support/commands/outbox-command.js'
 import { build } from '../../scripts/build.mjs'
+import { CALL_MS, REQUEST_MS, PAYLOAD } from '../../test/support/load/workload.js'
 import { measureDrainRate, createRelayContestant } from '../support/contestants.js'
-import { CALL_MS, REQUEST_MS } from '../support/handlers.js'
-import { install, openOutboxes, PAYLOAD, RELEASE, type Schema } from '../support/outboxes.js'
+import { install, openOutboxes, RELEASE, type Schema } from '../support/outboxes.js'
 import { interleave, type Suite } from '../support/suite.js'
 
 /** The theoretical limit with eight concurrent requests of ten events each. */

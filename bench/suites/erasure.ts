@@ -7,15 +7,8 @@ import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import type { ExecuteStatement } from '../../src/store/shared/writing-port.js'
-import {
-  DESTINATION,
-  engineTitles,
-  install,
-  buildSeriesSql,
-  openOutboxes,
-  removeTriggers,
-  type Query,
-} from '../support/outboxes.js'
+import { DESTINATION, buildSeriesSql } from '../../test/support/load/workload.js'
+import { engineTitles, install, openOutboxes, removeTriggers, type Query } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 

@@ -1,7 +1,7 @@
 // Measures the CPU time that each additional event adds to an SQS request, including its claim and settlement. The
 // simulator's `stream` scenario uses the result as EVENT_CPU_MS.
 import { setTimeout as pause } from 'node:timers/promises'
-import { percentile } from '../support/statistics.js'
+import { percentile } from '../../test/support/load/statistics.js'
 import { startHandlers } from '../support/handlers.js'
 import type { Suite, SuiteContext } from '../support/suite.js'
 

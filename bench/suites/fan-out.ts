@@ -2,11 +2,12 @@
 import { readFileSync } from 'node:fs'
 import { root } from '../../scripts/build.mjs'
 import { withTools } from '../../scripts/support/cleanup.js'
-import { limitCpuTime } from '../support/cpu-share.js'
-import { CALL_MS, forkRelay, NEVER } from '../support/handlers.js'
+import { limitCpuTime } from '../../test/support/load/cpu-share.js'
+import { CALL_MS } from '../../test/support/load/workload.js'
+import { forkRelay, NEVER } from '../support/handlers.js'
 import { startMockQueues } from '../support/mock-queues.js'
 import { buildOrderPayload } from '../support/order-payload.js'
-import { startBenchStack, type BenchStack } from '../support/stack.js'
+import { startRigStack, type RigStack } from '../../test/support/load/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 interface Load {
@@ -50,7 +51,7 @@ const BACKLOGS: readonly Load[] = [
 const BACKLOG_SECONDS = 20
 
 export const suite: Suite = async (context) => {
-  const bench = await startBenchStack(context, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
+  const bench = await startRigStack(context, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
   bench.stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'latency', ms: CALL_MS } }] })
 
   const results: Result[] = []
@@ -75,7 +76,7 @@ export const suite: Suite = async (context) => {
   return results
 }
 
-function measure({ stack, query }: BenchStack, load: Load, passSeconds: number): Promise<Measurement> {
+function measure({ stack, query }: RigStack, load: Load, passSeconds: number): Promise<Measurement> {
   const names = Array.from({ length: load.queues }, (_, index) => `queue${index}`)
   const routes = (load.isSeparate === true ? names.map((name) => [name]) : [names]).map((to, index) => ({
     eventType: `Type${index}`,

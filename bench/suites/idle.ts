@@ -1,7 +1,7 @@
 // Counts the calls made by an idle relay and by a doorbell invocation. docs/reference/cost.md uses the results.
 import { waitFor } from '../../scripts/support/poll.js'
 import { ringEvent } from '../../src/core/model/invocation.js'
-import { startBenchStack } from '../support/stack.js'
+import { startRigStack } from '../../test/support/load/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 const NEVER = 86_400
@@ -9,7 +9,7 @@ const unit = 'Data API calls'
 
 export const suite: Suite = async (context) => {
   let callsAtSend = Promise.resolve(NaN)
-  const bench = await startBenchStack(context, {
+  const bench = await startRigStack(context, {
     relays: 1,
     periods: { relay: NEVER, monitor: NEVER, cleanup: NEVER },
     config: { destinations: { queue: { type: 'sqs', create: {} } }, routes: [{ eventType: '*', to: 'queue' }] },

@@ -12,8 +12,9 @@ import { connect } from '../../src/destinations/kafka/connect.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
 import { startKafka } from '../../test/support/destinations/kafka.js'
+import { DESTINATION } from '../../test/support/load/workload.js'
 import { startTcpProxy } from '../../test/support/network/tcp-proxy.js'
-import { DESTINATION, install, openOutboxes } from '../support/outboxes.js'
+import { install, openOutboxes } from '../support/outboxes.js'
 import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
 
 const ROUND_TRIP_MS = 20

@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { waitFor } from '../../scripts/support/poll.js'
+import { PAYLOAD } from '../../test/support/load/workload.js'
 import { loadPeers, createRelayContestant, type OpenContestant } from '../support/contestants.js'
-import { percentile } from '../support/statistics.js'
-import { PAYLOAD, RELEASE, startOutboxes, type Query, type Schema } from '../support/outboxes.js'
+import { percentile } from '../../test/support/load/statistics.js'
+import { RELEASE, startOutboxes, type Query, type Schema } from '../support/outboxes.js'
 import { interleave, type Suite } from '../support/suite.js'
 
 const MEAN_GAP_MS = 50

@@ -12,9 +12,10 @@ import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import type { TestConnection } from '../../test/support/database/connection.js'
 import { installEmptyInbox } from '../../test/support/database/pruning.js'
+import { DESTINATION } from '../../test/support/load/workload.js'
 import { countReadsOf, startCountedDatabase } from '../support/counted-database.js'
 import { addHandledEvents, measureMs, START_MS } from '../support/handled-events.js'
-import { DESTINATION, engineTitles } from '../support/outboxes.js'
+import { engineTitles } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 

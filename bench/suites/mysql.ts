@@ -1,6 +1,7 @@
 // Compares MySQL with PostgreSQL by draining a backlog over a direct connection into a sink with no latency.
+import { PAYLOAD } from '../../test/support/load/workload.js'
 import { measureDrainRate, createRelayContestant } from '../support/contestants.js'
-import { PAYLOAD, startOutboxes, type Outboxes } from '../support/outboxes.js'
+import { startOutboxes, type Outboxes } from '../support/outboxes.js'
 import { interleave, type Result, type Suite } from '../support/suite.js'
 
 const WARM_UP_EVENTS = 2000

@@ -4,10 +4,10 @@ import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
 import { waitFor } from '../../scripts/support/poll.js'
 import { listen } from '../../scripts/support/ports.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { countPeakInWindow } from '../support/statistics.js'
-import { DESTINATION, buildSeriesSql } from '../support/outboxes.js'
+import { countPeakInWindow } from '../../test/support/load/statistics.js'
+import { DESTINATION, buildSeriesSql } from '../../test/support/load/workload.js'
 import { startRelayProcesses } from '../support/relay-processes.js'
-import { startBenchStack } from '../support/stack.js'
+import { startRigStack } from '../../test/support/load/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 const MAX_PER_SECOND = 20
@@ -45,7 +45,7 @@ async function receive(engine: EngineName, events: number, tools: RunTools): Pro
   })
   const url = await listen(server, tools)
 
-  const bench = await startBenchStack(tools, { relays: 0, engine })
+  const bench = await startRigStack(tools, { relays: 0, engine })
   const sql = await bench.stack.databaseServer.open(bench.stack.description.database)
   tools.atEnd(() => sql.close())
 

@@ -1,6 +1,7 @@
 // Compares the relay with other Node.js libraries by draining a PostgreSQL backlog into a sink with no latency.
+import { PAYLOAD } from '../../test/support/load/workload.js'
 import { measureDrainRate, loadPeers, createRelayContestant, type OpenContestant } from '../support/contestants.js'
-import { PAYLOAD, startOutboxes } from '../support/outboxes.js'
+import { startOutboxes } from '../support/outboxes.js'
 import { interleave, type Result, type Suite } from '../support/suite.js'
 
 /** If a contestant hasn't finished after this long, its rate is based on the events delivered so far. */

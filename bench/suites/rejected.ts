@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { withTools, type RunTools } from '../../scripts/support/cleanup.js'
 import { waitFor } from '../../scripts/support/poll.js'
 import type { PlainSql } from '../../src/local/server/contract.js'
-import { PAYLOAD } from '../support/outboxes.js'
+import { PAYLOAD } from '../../test/support/load/workload.js'
 import {
   startKafkaReceiver,
   startRabbitmqReceiver,
@@ -13,14 +13,14 @@ import {
   type RejectingReceiver,
 } from '../support/rejecting-receivers.js'
 import { startRelayProcesses } from '../support/relay-processes.js'
-import { startBenchStack, type BenchStack } from '../support/stack.js'
+import { startRigStack, type RigStack } from '../../test/support/load/stack.js'
 import { interleave, type Result, type Suite, type SuiteContext } from '../support/suite.js'
 
 /** The number of unwanted events between acceptable events, and the number of acceptable events at the end. */
 const SPACING = 100
 
 interface Scenario {
-  readonly bench: BenchStack
+  readonly bench: RigStack
   readonly sql: PlainSql
   readonly receiver: RejectingReceiver
   readonly unwanted: number
@@ -34,7 +34,7 @@ interface DrainResult {
 }
 
 export const suite: Suite = async (context) => {
-  const bench = await startBenchStack(context, { relays: 0 })
+  const bench = await startRigStack(context, { relays: 0 })
   const sql = await bench.stack.databaseServer.open(bench.stack.description.database)
   context.atEnd(() => sql.close())
 

@@ -4,7 +4,8 @@ import * as mysqlDriver from '../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../src/client/drivers/pg.js'
 import type { Outbox } from '../../src/client/writer/outbox.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { engineTitles, PAYLOAD } from '../support/outboxes.js'
+import { PAYLOAD } from '../../test/support/load/workload.js'
+import { engineTitles } from '../support/outboxes.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 import {
   addedCpu,

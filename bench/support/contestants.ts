@@ -9,7 +9,8 @@ import { openDatabase } from '../../src/db/open-database.js'
 import type { DatabaseHandle } from '../../src/db/shared/handle.js'
 import { systemClock, systemRandom } from '../../src/db/shared/system-clock.js'
 import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
-import { DESTINATION, importReleased, type Outboxes, type Schema } from './outboxes.js'
+import { DESTINATION } from '../../test/support/load/workload.js'
+import { importReleased, type Outboxes, type Schema } from './outboxes.js'
 
 const MAX_RUN_MS = 600_000
 

@@ -1,6 +1,7 @@
 // Shared by the suites for missed events.
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { buildSeriesSql, DESTINATION, type Query } from './outboxes.js'
+import { buildSeriesSql, DESTINATION } from '../../test/support/load/workload.js'
+import type { Query } from './outboxes.js'
 
 const INSERT_EVENTS = 20_000
 export const START_MS = Date.UTC(2026, 0, 1)

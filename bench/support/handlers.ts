@@ -10,12 +10,10 @@ import { buildLambdaEnvironment } from '../../src/local/lambda/environment.js'
 import type { LocalStack } from '../../src/local/stack.js'
 import { root } from '../../scripts/build.mjs'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
-import { DESTINATION, install, openOutboxes, RELEASE, type Outboxes, type Schema } from './outboxes.js'
-import { startBenchStack } from './stack.js'
+import { DESTINATION, CALL_MS, REQUEST_MS } from '../../test/support/load/workload.js'
+import { install, openOutboxes, RELEASE, type Outboxes, type Schema } from './outboxes.js'
+import { startRigStack } from '../../test/support/load/stack.js'
 
-/** These delays approximate AWS, but omit the Data API's extra delay for small responses. */
-export const CALL_MS = 15
-export const REQUEST_MS = 20
 export const NEVER = 86_400
 
 export interface Usage {
@@ -34,7 +32,7 @@ export interface Handlers extends Outboxes {
 
 /** Starts the local Data API and an SQS endpoint, which the built handlers reach with the real AWS SDK. */
 export async function startHandlers(tools: RunTools): Promise<Handlers> {
-  const { stack, query } = await startBenchStack(tools, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
+  const { stack, query } = await startRigStack(tools, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
   const { databaseUrl } = stack.description
 
   await query('DROP SCHEMA outbox CASCADE')

@@ -1,6 +1,7 @@
 // Fills an outbox with ten days of delivered events, so that every kind of search has nonmatching rows to skip.
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { DESTINATION, buildSeriesSql, type Query } from './outboxes.js'
+import { DESTINATION, buildSeriesSql } from '../../test/support/load/workload.js'
+import type { Query } from './outboxes.js'
 
 export const HOUR_SECONDS = 3600
 export const DAY_SECONDS = 24 * HOUR_SECONDS

@@ -4,8 +4,8 @@ import { json } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../scripts/support/cleanup.js'
 import { listen } from '../../scripts/support/ports.js'
+import { REQUEST_MS } from '../../test/support/load/workload.js'
 import { createCertificateAuthority } from '../../test/support/network/certificate-authority.js'
-import { REQUEST_MS } from './handlers.js'
 
 interface SendRequest {
   readonly QueueUrl: string

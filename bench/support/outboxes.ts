@@ -9,14 +9,12 @@ import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
+import { buildSeriesSql, DESTINATION, PAYLOAD } from '../../test/support/load/workload.js'
 import { latestRelease } from '../../test/upgrade/support/releases.js'
 
 /** The release that the benchmarks use as their baseline. */
 export const RELEASE = { name: 'the latest release', commit: latestRelease } as const
 export const engineTitles = { postgres: 'PostgreSQL', mysql: 'MySQL' } as const
-export const DESTINATION = 'queue'
-/** Every event has this payload of 1 kB. */
-export const PAYLOAD = { text: 'x'.repeat(989) } as const
 
 export type Schema = 'outbox' | 'released'
 export type Query = <Row = Record<string, unknown>>(sql: string) => Promise<Row[]>
@@ -127,13 +125,6 @@ export async function removeTriggers(engine: EngineName, query: Query): Promise<
     await query(`DROP TRIGGER outbox.${name}`)
   }
   return statements
-}
-
-/** Returns a table expression whose column `n` counts from 1. */
-export function buildSeriesSql(engine: EngineName, count: number): string {
-  return engine === 'mysql'
-    ? `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) numbers`
-    : `generate_series(1, ${count}) AS n`
 }
 
 export async function connectPostgres(url: string): Promise<pg.Client> {

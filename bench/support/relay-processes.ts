@@ -4,10 +4,10 @@ import type { DestinationConfig } from '../../src/destinations/kinds.js'
 import type { PlainSql } from '../../src/local/server/contract.js'
 import { configure } from '../../src/store/routing/configure.js'
 import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
-import type { BenchStack } from './stack.js'
+import type { RigStack } from '../../test/support/load/stack.js'
 
 export interface RelayProcessesOptions {
-  readonly bench: BenchStack
+  readonly bench: RigStack
   readonly sql: PlainSql
   /** The name of the destination that receives all events. */
   readonly name: string

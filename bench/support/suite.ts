@@ -1,5 +1,5 @@
 import type { RunTools } from '../../scripts/support/cleanup.js'
-import { percentile } from './statistics.js'
+import { percentile } from '../../test/support/load/statistics.js'
 
 export interface Baseline {
   readonly name: string

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { percentile } from '../../bench/support/statistics.js'
+import { percentile } from '../support/load/statistics.js'
 import { checkGuarantees } from '../../bench/support/report.js'
 import { interleave } from '../../bench/support/suite.js'
 

@@ -2,7 +2,7 @@
 import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { percentile } from '../../../bench/support/statistics.js'
+import { percentile } from '../../support/load/statistics.js'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { waitOrWarn } from '../../../scripts/support/poll.js'
 import { engineNames, holdSnapshot } from '../chaos/engine/sql.js'

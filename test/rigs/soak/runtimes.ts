@@ -1,4 +1,4 @@
-import { startDeployment } from '../../../bench/support/deployment.js'
+import { startDeployment } from '../../support/load/deployment.js'
 import { build } from '../../../scripts/build.mjs'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { waitFor } from '../../../scripts/support/poll.js'

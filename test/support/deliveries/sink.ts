@@ -1,7 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http'
-import { REQUEST_MS } from '../../../bench/support/handlers.js'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { listen } from '../../../scripts/support/ports.js'
+import { REQUEST_MS } from '../load/workload.js'
 import { judgeDeliveries, type Arrival, type DeliveryVerdict } from './judge.js'
 
 /** `crash` kills the relay that sent the request. `drop-reply` accepts the messages, and then cuts the connection. */

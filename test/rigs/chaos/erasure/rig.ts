@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { waitOrWarn } from '../../../../scripts/support/poll.js'
-import { startBenchStack } from '../../../../bench/support/stack.js'
+import { startRigStack } from '../../../support/load/stack.js'
 import { eraseEvents, type DataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { SqlError } from '../../../../src/core/model/errors.js'
 import { applyAction } from '../../../../src/store/actions/actions.js'
@@ -36,7 +36,7 @@ export async function runErasure(options: Omit<ChaosOptions, 'scenario'>, tools:
   const arrivals = new Arrivals()
 
   tools.say(`seed ${seed}, ${seconds} s, ${relays} relays (${runtime}), erasure, ${engine}: starting a stack`)
-  const { stack, database } = await startBenchStack(tools, {
+  const { stack, database } = await startRigStack(tools, {
     relays: 0,
     engine,
     config,

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { configure } from '../../../../src/store/routing/configure.js'
-import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
+import { startRigStack, type RigStack } from '../../../support/load/stack.js'
 import { Arrivals, judgeDeliveries, type DeliveryStats } from '../../../support/deliveries/judge.js'
 import { ProcessFleet } from '../process-fleet.js'
 import { kafkaTarget, rabbitmqTarget, sqsTarget, webhookTarget, type Target } from './targets.js'
@@ -55,10 +55,10 @@ EXECUTE FUNCTION public.record_charge()`
  * outage.
  */
 export async function runFanOut(options: FanOutOptions, tools: RunTools): Promise<FanOutResult> {
-  const bench = await startBenchStack(tools, { relays: 0 })
-  await bench.query(recordChargesSql)
+  const rigStack = await startRigStack(tools, { relays: 0 })
+  await rigStack.query(recordChargesSql)
   const targets = Object.entries<Target>({
-    sqs: sqsTarget(bench.stack),
+    sqs: sqsTarget(rigStack.stack),
     kafka: await kafkaTarget(tools),
     rabbitmq: await rabbitmqTarget(tools),
     webhook: await webhookTarget(tools),
@@ -66,7 +66,7 @@ export async function runFanOut(options: FanOutOptions, tools: RunTools): Promis
 
   const names = targets.map(([name]) => name)
   const routes = [{ eventType: '*', to: names }]
-  await configure(bench.database, 'outbox', { destinations: names, routes })
+  await configure(rigStack.database, 'outbox', { destinations: names, routes })
 
   const config = {
     relay,
@@ -75,12 +75,12 @@ export async function runFanOut(options: FanOutOptions, tools: RunTools): Promis
   }
   const clockShiftsMs = Array.from({ length: options.relays }, () => 0)
   const fleet = await ProcessFleet.create(
-    { ...bench.stack.description, config, clockShiftsMs, log: () => undefined },
+    { ...rigStack.stack.description, config, clockShiftsMs, log: () => undefined },
     tools,
   )
   fleet.start()
 
-  const writePart = createPartWriter(bench, options, targets.length * outages.length * 2)
+  const writePart = createPartWriter(rigStack, options, targets.length * outages.length * 2)
   const stalledBy = new Set<string>()
   let relaysKilled = 0
   for (const [begin, end] of outages) {
@@ -89,7 +89,7 @@ export async function runFanOut(options: FanOutOptions, tools: RunTools): Promis
 
       // Start the outage when the destination is partway through its events.
       const written = await writePart()
-      await waitForQueueSize(bench, [name], Math.floor(written * 0.9))
+      await waitForQueueSize(rigStack, [name], Math.floor(written * 0.9))
       await target[begin]()
       await writePart()
       if (fleet.kill(relaysKilled % options.relays)) {
@@ -97,14 +97,14 @@ export async function runFanOut(options: FanOutOptions, tools: RunTools): Promis
       }
 
       const [didOthersDrain] = await Promise.all([
-        waitForQueueSize(bench, otherNames, 0),
+        waitForQueueSize(rigStack, otherNames, 0),
         pause(2 * relay.requestTimeoutMs),
       ])
       if (!didOthersDrain) {
         stalledBy.add(name)
       }
 
-      const waiting = await countQueued(bench, [name])
+      const waiting = await countQueued(rigStack, [name])
       tools.say(
         `${begin} ${name}: ${waiting} events wait there, and the others ${didOthersDrain ? 'went on' : 'STALLED'}`,
       )
@@ -115,15 +115,15 @@ export async function runFanOut(options: FanOutOptions, tools: RunTools): Promis
     }
   }
 
-  await waitForQueueSize(bench, names, 0)
+  await waitForQueueSize(rigStack, names, 0)
   await fleet.stop()
 
   const destinations: Record<string, DestinationResult> = {}
   for (const [name, target] of targets) {
     destinations[name] = {
       ...judgeMessages(name, await target.read(), options),
-      wronglyCharged: await countCharged(bench, name),
-      stuck: await countQueued(bench, [name]),
+      wronglyCharged: await countCharged(rigStack, name),
+      stuck: await countQueued(rigStack, [name]),
       othersWentOn: !stalledBy.has(name),
     }
   }
@@ -154,11 +154,7 @@ function judgeMessages(destination: string, bodies: readonly string[], { events,
 }
 
 /** Returns a function that writes the next of `parts` equal parts of the events, and returns its size. */
-function createPartWriter(
-  { query }: BenchStack,
-  { events, keys }: FanOutOptions,
-  parts: number,
-): () => Promise<number> {
+function createPartWriter({ query }: RigStack, { events, keys }: FanOutOptions, parts: number): () => Promise<number> {
   let part = 0
   return async () => {
     const from = Math.round((events * part) / parts)
@@ -173,10 +169,10 @@ function createPartWriter(
 }
 
 /** Waits until the queues hold at most `size` events. Returns false if they stop shrinking. */
-async function waitForQueueSize(bench: BenchStack, destinations: readonly string[], size: number): Promise<boolean> {
+async function waitForQueueSize(rigStack: RigStack, destinations: readonly string[], size: number): Promise<boolean> {
   let smallest = { queued: Infinity, atMs: 0 }
   for (;;) {
-    const queued = await countQueued(bench, destinations)
+    const queued = await countQueued(rigStack, destinations)
     if (queued <= size) {
       return true
     }
@@ -190,14 +186,14 @@ async function waitForQueueSize(bench: BenchStack, destinations: readonly string
   }
 }
 
-async function countQueued({ query }: BenchStack, destinations: readonly string[]): Promise<number> {
+async function countQueued({ query }: RigStack, destinations: readonly string[]): Promise<number> {
   const [row] = await query<{ count: string }>('SELECT count(*) FROM outbox.queue WHERE destination = ANY ($1)', [
     destinations,
   ])
   return Number(row?.count)
 }
 
-async function countCharged({ query }: BenchStack, destination: string): Promise<number> {
+async function countCharged({ query }: RigStack, destination: string): Promise<number> {
   const sql = 'SELECT count(*) AS charged FROM public.charges WHERE destination = $1'
   const [row] = await query<{ charged: string }>(sql, [destination])
   return Number(row?.charged)

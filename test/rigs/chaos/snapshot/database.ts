@@ -1,8 +1,8 @@
 // Database operations for the `snapshot` scenario.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { buildSeriesSql } from '../../../../bench/support/outboxes.js'
 import type { EngineName } from '../../../../src/store/shared/engine-name.js'
+import { buildSeriesSql } from '../../../support/load/workload.js'
 import { chaosSql, type ServiceConnection } from '../engine/sql.js'
 
 /** Claims don't read timestamps from the excluded tables, and open transactions hold locks in some of them. */

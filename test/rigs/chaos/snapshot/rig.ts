@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { waitOrWarn, waitFor } from '../../../../scripts/support/poll.js'
-import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
+import { startRigStack, type RigStack } from '../../../support/load/stack.js'
 import { deadlineAfter } from '../../../../src/core/model/deadline.js'
 import { systemClock } from '../../../../src/db/shared/system-clock.js'
 import { queueArn } from '../../../../src/local/config/resources.js'
@@ -86,7 +86,7 @@ class SnapshotRun {
   readonly #floorSamples: boolean[] = []
   readonly #log: (line: string) => void
   #isSampling = false
-  #bench!: BenchStack
+  #rigStack!: RigStack
   #relays!: Relays
   #admin!: ServiceConnection
   #sampler!: ServiceConnection
@@ -100,7 +100,7 @@ class SnapshotRun {
 
   async start(): Promise<void> {
     const { seed, engine, runtime, relays, writers } = this.options
-    this.#bench = await startBenchStack(this.tools, {
+    this.#rigStack = await startRigStack(this.tools, {
       relays: 0,
       engine,
       config: { ...config, routes: [{ eventType: 'OrderCreated', to: DESTINATION }] },
@@ -109,7 +109,7 @@ class SnapshotRun {
       onExchange: (exchange) => readResponses(exchange, Date.now()).forEach((response) => this.#record(response)),
     })
 
-    const { stack, database } = this.#bench
+    const { stack, database } = this.#rigStack
     this.#admin = await this.#connect()
     this.#sampler = await this.#connect()
 
@@ -139,8 +139,8 @@ class SnapshotRun {
     await release()
 
     const names = await readQueued(this.#admin)
-    await dumpAndRestore(this.options.engine, this.#bench.stack.description.databaseUrl)
-    await migrate(this.#bench.database, {
+    await dumpAndRestore(this.options.engine, this.#rigStack.stack.description.databaseUrl)
+    await migrate(this.#rigStack.database, {
       schema: 'outbox',
       clock: systemClock,
       deadline: deadlineAfter(systemClock, 180_000),
@@ -212,7 +212,7 @@ class SnapshotRun {
    */
   async #writeUnderSnapshot(): Promise<() => Promise<void>> {
     const { engine, seconds } = this.options
-    const release = await holdSnapshot(engine, this.#bench.stack.description.databaseUrl, this.tools)
+    const release = await holdSnapshot(engine, this.#rigStack.stack.description.databaseUrl, this.tools)
     this.#reportProgress('piling up dead rows under a snapshot')
     for (const service of this.#services) {
       await service.writeBurst(Math.ceil(BURST_EVENTS / this.#services.length))
@@ -239,7 +239,7 @@ class SnapshotRun {
    * keys.
    */
   async #write(ms: number): Promise<void> {
-    const { faults } = this.#bench.stack
+    const { faults } = this.#rigStack.stack
     const reject = { service: 'sqs', fault: { kind: 'entry-error', code: 'InternalError' } } as const
     const rules = [
       { ...reject, rate: 0.5, match: MOVED_MARK },
@@ -265,7 +265,7 @@ class SnapshotRun {
   async #addRoute(): Promise<void> {
     const type = this.#unroutedType
     const routes = [...this.#routedMs.keys(), type].map((eventType) => ({ eventType, to: DESTINATION }))
-    await configure(this.#bench.database, 'outbox', { destinations: [DESTINATION], routes })
+    await configure(this.#rigStack.database, 'outbox', { destinations: [DESTINATION], routes })
     this.#routedMs.set(type, Date.now())
   }
 
@@ -325,7 +325,7 @@ class SnapshotRun {
   }
 
   async #connect(): Promise<ServiceConnection> {
-    const connection = await chaosSql[this.options.engine].connect(this.#bench.stack.description.databaseUrl)
+    const connection = await chaosSql[this.options.engine].connect(this.#rigStack.stack.description.databaseUrl)
     this.tools.atEnd(() => connection.end())
     return connection
   }

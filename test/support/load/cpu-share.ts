@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { RunTools } from '../../scripts/support/cleanup.js'
-import { stackSettings } from '../../src/config/stack-settings.js'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { stackSettings } from '../../../src/config/stack-settings.js'
 
 /** Lambda gives a function one vCPU at 1,769 MB, which is what a helper has. */
 const RELAY_CPU_SHARE = stackSettings.relayMemory.default / 1769

@@ -1,13 +1,13 @@
 import pg from 'pg'
-import { build } from '../../scripts/build.mjs'
-import type { RunTools } from '../../scripts/support/cleanup.js'
-import { createRdsDataClient } from '../../src/db/data-api/client.js'
-import { createDataApiDatabase, type DataApiDatabase } from '../../src/db/data-api/database.js'
-import { startLocalStack, type LocalStack, type LocalStackOptions } from '../../src/local/stack.js'
+import { build } from '../../../scripts/build.mjs'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase, type DataApiDatabase } from '../../../src/db/data-api/database.js'
+import { startLocalStack, type LocalStack, type LocalStackOptions } from '../../../src/local/stack.js'
 
 export type StartStack = typeof startLocalStack
 
-export interface BenchStackOptions extends Omit<LocalStackOptions, 'port' | 'log'> {
+export interface RigStackOptions extends Omit<LocalStackOptions, 'port' | 'log'> {
   /** Starts another release's stack. Defaults to the current code. */
   readonly startStack?: StartStack | undefined
   /** Called with each line that the stack and its functions log. */
@@ -15,7 +15,7 @@ export interface BenchStackOptions extends Omit<LocalStackOptions, 'port' | 'log
 }
 
 /** A local stack that runs the current handlers, with Data API and direct access to its database. */
-export interface BenchStack {
+export interface RigStack {
   readonly stack: LocalStack
   /** Accesses the database through the Data API, as a service would. */
   readonly database: DataApiDatabase
@@ -30,10 +30,10 @@ export interface BenchStack {
 
 let buildPromise: Promise<unknown> | undefined
 
-export async function startBenchStack(
+export async function startRigStack(
   tools: RunTools,
-  { onLog, startStack = startLocalStack, ...options }: BenchStackOptions,
-): Promise<BenchStack> {
+  { onLog, startStack = startLocalStack, ...options }: RigStackOptions,
+): Promise<RigStack> {
   await (buildPromise ??= build())
 
   let failureCount = 0
@@ -62,7 +62,7 @@ export async function startBenchStack(
     await stack.stop()
   }
 
-  const benchStack: BenchStack = {
+  const rigStack: RigStack = {
     stack,
     database: createDataApiDatabase({ client, resourceArn, secretArn, database: name }),
     query: async <Row extends pg.QueryResultRow>(sql: string, values: readonly unknown[] = []) =>
@@ -74,6 +74,6 @@ export async function startBenchStack(
     failedInvocations: () => failureCount,
     stop: () => (stopping ??= stop()),
   }
-  tools.atEnd(() => benchStack.stop())
-  return benchStack
+  tools.atEnd(() => rigStack.stop())
+  return rigStack
 }

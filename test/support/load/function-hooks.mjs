@@ -1,4 +1,4 @@
-// Preloaded by each function in a deployment benchmark. Logs the process ID and crashes when the sink requests it.
+// Preloaded by each function that deployment.ts starts. Logs the process ID and crashes when the sink requests it.
 import { subscribe } from 'node:diagnostics_channel'
 
 console.log(`pid ${process.pid}`)

@@ -1,13 +1,12 @@
-import type { RunTools } from '../../scripts/support/cleanup.js'
-import { waitFor } from '../../scripts/support/poll.js'
-import type { PlainSql } from '../../src/local/server/contract.js'
-import type { LocalStack } from '../../src/local/stack.js'
-import type { EngineName } from '../../src/store/shared/engine-name.js'
+import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { waitFor } from '../../../scripts/support/poll.js'
+import type { PlainSql } from '../../../src/local/server/contract.js'
+import type { LocalStack } from '../../../src/local/stack.js'
+import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { holdToCpuShare } from './cpu-share.js'
-import { CALL_MS } from './handlers.js'
-import type { DeliverySink } from '../../test/support/deliveries/sink.js'
-import { DESTINATION, buildSeriesSql, PAYLOAD } from './outboxes.js'
-import { startBenchStack, type StartStack } from './stack.js'
+import type { DeliverySink } from '../deliveries/sink.js'
+import { startRigStack, type StartStack } from './stack.js'
+import { CALL_MS, DESTINATION, buildSeriesSql, PAYLOAD } from './workload.js'
 
 const ROWS_PER_INSERT = 2000
 
@@ -33,7 +32,7 @@ export async function startDeployment(
 ): Promise<Deployment> {
   const relayPids = new Set<number>()
   const lines: string[] = []
-  const { stack } = await startBenchStack(tools, {
+  const { stack } = await startRigStack(tools, {
     engine,
     startStack,
     config: { destinations: { [DESTINATION]: { type: 'sqs', create: {} } } },
