@@ -6,6 +6,11 @@ export interface Result {
   readonly failure: string | undefined
 }
 
+/** A check passes if it has no problems. */
+export function toResult(name: string, problems: readonly string[]): Result {
+  return { name, failure: problems.length === 0 ? undefined : problems.join('\n') }
+}
+
 /** Sets the exit code. In CI, also writes the results in Vitest's JSON format so that the summary names each failure. */
 export function recordResults(results: readonly Result[]): void {
   const failures = results.filter(({ failure }) => failure !== undefined)

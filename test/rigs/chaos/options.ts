@@ -1,3 +1,4 @@
+import { createWriteStream } from 'node:fs'
 import { parseArgs } from 'node:util'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { engineNames } from './engine/sql.js'
@@ -146,4 +147,10 @@ export function usage(): string {
     ),
     formatOption('json', 'nothing but the result on stdout'),
   ].join('\n')
+}
+
+/** Returns a function that appends a timestamped line to the `--log` file, if there is one. */
+export function openLog(path: string | undefined): (line: string) => void {
+  const file = path === undefined ? undefined : createWriteStream(path)
+  return (line) => void file?.write(`${new Date().toISOString()} ${line}\n`)
 }

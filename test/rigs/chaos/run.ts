@@ -1,11 +1,11 @@
 // Runs relays on a local stack, injects faults, and judges what arrives: docs/contributing/chaos.md.
 import { randomInt } from 'node:crypto'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
+import { runScript } from '../../../scripts/support/script.js'
 import { runErasure } from './erasure/rig.js'
-import { judge } from './oracles.js'
+import { judge, type Verdict } from './oracles.js'
 import { readChaosOptions, usage } from './options.js'
 import { runChaos } from './rig.js'
-import { runScript, type Verdict } from './script.js'
 import { runSnapshot } from './snapshot/rig.js'
 
 async function run(

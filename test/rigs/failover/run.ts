@@ -1,9 +1,9 @@
 // Fails over real databases and brokers under traffic, and checks what arrives: docs/contributing/chaos.md.
-import { writeFile } from 'node:fs/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import type { RunTools } from '../../../scripts/support/cleanup.js'
-import { runScript } from '../chaos/script.js'
+import { type RunTools, withTools } from '../../../scripts/support/cleanup.js'
+import { getFailureMessage } from '../../../scripts/support/failure.js'
+import { toResult } from '../../../scripts/support/results.js'
+import { runScript } from '../../../scripts/support/script.js'
 import { brokerScenarios } from './brokers/scenarios.js'
 import { databaseScenarios } from './databases/scenarios.js'
 import type { Scenario, ScenarioResult } from './scenario.js'
@@ -22,37 +22,12 @@ function selectScenarios(prefixes: readonly string[]): readonly Scenario[] {
 }
 
 /** Runs a scenario and stops its servers. An error fails only this scenario. */
-async function runScenario(scenario: Scenario, tools: RunTools): Promise<ScenarioResult> {
-  const actions: (() => Promise<unknown>)[] = []
-  const cleanUp = async (): Promise<void> => {
-    while (actions.length > 0) {
-      await actions.pop()!().catch(() => undefined)
-    }
-  }
-  // Also clean up if the run is interrupted.
-  tools.atEnd(cleanUp)
-
+function runScenario(scenario: Scenario, tools: RunTools): Promise<ScenarioResult> {
   const say = (line: string): void => tools.say(`${scenario.name}: ${line}`)
   say('starting')
-  try {
-    return await scenario.run({ atEnd: (action) => actions.push(action), say })
-  } catch (error) {
-    return { lines: [], violations: [error instanceof Error ? error.message : String(error)] }
-  } finally {
-    await cleanUp()
-  }
-}
-
-/** Writes the results in Vitest's JSON format so that CI counts each scenario as a test. */
-async function writeReport(file: string, results: ReadonlyMap<string, ScenarioResult>): Promise<void> {
-  const assertionResults = [...results].map(([fullName, { violations }]) => ({
-    fullName,
-    status: violations.length === 0 ? 'passed' : 'failed',
-    failureMessages: violations,
-  }))
-  const numPassedTests = assertionResults.filter(({ status }) => status === 'passed').length
-  const testResults = [{ name: fileURLToPath(import.meta.url), assertionResults }]
-  await writeFile(file, JSON.stringify({ numPassedTests, testResults }))
+  return withTools(scenario.name, (scenarioTools) => scenario.run({ ...scenarioTools, say })).catch(
+    (error: unknown) => ({ lines: [], violations: [getFailureMessage(error)] }),
+  )
 }
 
 await runScript('failover', async (tools) => {
@@ -66,16 +41,12 @@ await runScript('failover', async (tools) => {
     results.set(scenario.name, await runScenario(scenario, tools))
   }
 
-  const reportFile = process.env['OUTBOX_TEST_RESULTS']
-  if (reportFile !== undefined) {
-    await writeReport(reportFile, results)
-  }
-
   return {
     lines: [...results].flatMap(([name, { lines, violations }]) => [
       `${violations.length === 0 ? 'passed' : 'FAILED'} ${name}`,
       ...lines.map((line) => `  ${line}`),
     ]),
     violations: [...results].flatMap(([name, { violations }]) => violations.map((line) => `${name}: ${line}`)),
+    results: [...results].map(([name, { violations }]) => toResult(name, violations)),
   }
 })

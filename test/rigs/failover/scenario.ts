@@ -1,6 +1,6 @@
 import type { RunTools } from '../../../scripts/support/cleanup.js'
+import type { ScriptResult } from '../../../scripts/support/script.js'
 import type { DestinationConfig } from '../../../src/destinations/kinds.js'
-import type { ScriptResult } from '../chaos/script.js'
 
 export type ScenarioResult = ScriptResult
 

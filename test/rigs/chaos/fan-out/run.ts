@@ -1,7 +1,7 @@
 // Fans events out to SQS, Kafka, RabbitMQ and a webhook while relays and brokers fail: docs/contributing/chaos.md.
 import { parseArgs } from 'node:util'
+import { runScript } from '../../../../scripts/support/script.js'
 import { wholeNumber } from '../options.js'
-import { runScript } from '../script.js'
 import { runFanOut, findFanOutViolations } from './rig.js'
 
 const usage = 'npm run chaos:fan-out -- [--events 50000] [--keys 1000] [--relays 2]'

@@ -15,13 +15,14 @@ import {
   type Delivery,
 } from '../../../support/deliveries/judge.js'
 import { chaosSql, holdSnapshot, type ServiceConnection } from '../engine/sql.js'
-import type { ChaosOptions } from '../options.js'
+import { type ChaosOptions, openLog } from '../options.js'
+import type { Verdict } from '../oracles.js'
 import { createChaosRandom } from '../random.js'
 import { prepareRelays, type Relays } from '../relays.js'
 import { readResponses, type EventResponse } from '../responses.js'
-import { openLog, watchStalls, type Verdict } from '../script.js'
 import { addDeadRows, dumpAndRestore, hasFloor, readQueued, stepClockBack } from './database.js'
 import { DESTINATION, MOVED_MARK, Service, type ExpectedEvent } from './service.js'
+import { watchStalls } from './stalls.js'
 
 type Options = Omit<ChaosOptions, 'scenario'>
 
