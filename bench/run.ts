@@ -3,6 +3,8 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { cpus, loadavg } from 'node:os'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { withTools } from '../scripts/support/cleanup.js'
+import { getFailureMessage } from '../scripts/support/failure.js'
+import { recordResults, type Result } from '../scripts/support/results.js'
 import { renderChart } from './support/chart.js'
 import { formatResultsTable, checkGuarantees, type SuiteResult } from './support/report.js'
 import type { Suite } from './support/suite.js'
@@ -38,6 +40,7 @@ console.log(
 )
 
 const results: SuiteResult[] = []
+const outcomes: Result[] = []
 for (const name of command.args.length === 0 ? allSuites : command.args) {
   try {
     const { suite } = (await import(`./suites/${name}.js`)) as { readonly suite: Suite }
@@ -48,9 +51,10 @@ for (const name of command.args.length === 0 ? allSuites : command.args) {
     const suiteResults = measured.map((result) => ({ suite: name, ...result }))
     results.push(...suiteResults)
     checkGuarantees(suiteResults)
+    outcomes.push({ name, failure: undefined })
   } catch (error) {
     console.error(`${name}:`, error)
-    process.exitCode = 1
+    outcomes.push({ name, failure: getFailureMessage(error) })
   }
 
   if (json !== undefined) {
@@ -58,6 +62,7 @@ for (const name of command.args.length === 0 ? allSuites : command.args) {
   }
 }
 
+recordResults(outcomes)
 console.log(formatResultsTable(results))
 if (chart !== undefined) {
   writeFileSync(chart, renderChart(results))

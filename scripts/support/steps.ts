@@ -10,7 +10,7 @@ export interface Step {
 }
 
 /** Runs the steps in order and prints a line for each. */
-export async function runSteps(run: string, steps: readonly Step[], signal: AbortSignal): Promise<readonly Result[]> {
+export async function runSteps(run: string, steps: readonly Step[], signal?: AbortSignal): Promise<readonly Result[]> {
   const results: Result[] = []
   let failedStep: string | undefined
   for (const step of steps) {
@@ -22,7 +22,7 @@ export async function runSteps(run: string, steps: readonly Step[], signal: Abor
       if (failedStep !== undefined) {
         throw new Error(`not reached, because this failed: ${failedStep}`)
       }
-      signal.throwIfAborted()
+      signal?.throwIfAborted()
       print('ok', await step.check())
       results.push({ name, failure: undefined })
     } catch (error) {

@@ -15,6 +15,9 @@ import { promisify } from 'node:util'
 import { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
+import { type RunTools, withTools } from '../../../scripts/support/cleanup.js'
+import { reportResults } from '../../../scripts/support/results.js'
+import { runSteps, type Step } from '../../../scripts/support/steps.js'
 import { startLocalStack } from '../../../src/local/stack.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { sdkOptions } from '../../support/local-stack/local-services.js'
@@ -38,7 +41,7 @@ interface Example {
   /** The consumer is only tested on the first engine. */
   readonly engines: readonly EngineName[]
   /** Fetches and builds. */
-  prepare?(): Promise<void>
+  readonly prepare?: () => Promise<void>
   /** Commits one order for CUSTOMER and rolls back another. `url` connects as the service's database user. */
   place(url: URL): Promise<void>
   count?(url: URL, message: string): Promise<void>
@@ -159,13 +162,14 @@ const schemaByEngine: Readonly<Record<EngineName, readonly string[]>> = {
   ],
 }
 
-async function check(engine: EngineName, names: readonly string[]): Promise<void> {
+async function check(engine: EngineName, example: Example, tools: RunTools): Promise<void> {
   const stack = await startLocalStack({
     port: 0,
     relays: 0,
     engine,
     config: { destinations: { orders: { type: 'sqs', create: { order: 'fifo' } } } },
   })
+  tools.atEnd(() => stack.stop())
 
   const { databaseUrl, endpoint, queues } = stack.description
   const queue = new SQSClient(sdkOptions(endpoint))
@@ -173,6 +177,7 @@ async function check(engine: EngineName, names: readonly string[]): Promise<void
   if (database instanceof pg.Client) {
     await database.connect()
   }
+  tools.atEnd(() => database.end().finally(() => queue.destroy()))
   const query = async (sql: string): Promise<readonly Record<string, unknown>[]> => {
     if (database instanceof pg.Client) {
       return (await database.query<Record<string, unknown>>(sql)).rows
@@ -181,61 +186,43 @@ async function check(engine: EngineName, names: readonly string[]): Promise<void
   }
 
   const url = Object.assign(new URL(databaseUrl), { username: 'shop', password: 'any', search: '' })
-  try {
-    for (const sql of schemaByEngine[engine]) {
-      await query(sql)
+  for (const sql of [...schemaByEngine[engine], `INSERT INTO customers (name) VALUES ('${CUSTOMER}')`]) {
+    await query(sql)
+  }
+
+  await example.place(url)
+  const orders = await query('SELECT id, customer FROM orders')
+  assert.equal(orders.length, 1, 'one order was placed, the other one was rolled back')
+  assert.equal(orders[0]?.['customer'], CUSTOMER)
+
+  await stack.invoke('relay')
+  const { Messages = [] } = await queue.send(
+    new ReceiveMessageCommand({
+      QueueUrl: queues['orders'],
+      MaxNumberOfMessages: 10,
+      MessageSystemAttributeNames: ['MessageGroupId'],
+    }),
+  )
+  assert.equal(Messages.length, 1, 'the event of the order that was rolled back does not exist')
+  const [{ Body = '', Attributes, ReceiptHandle } = {}] = Messages
+  await queue.send(new DeleteMessageCommand({ QueueUrl: queues['orders'], ReceiptHandle }))
+
+  const payload = new RegExp(
+    `"data":\\{"orderId": ?${String(orders[0]['id'])}, ?"customer": ?"${CUSTOMER}"\\}\\}$`,
+    'u',
+  )
+  assert.match(Body, payload)
+  assert.equal(Attributes?.MessageGroupId, `order-${String(orders[0]['id'])}`)
+
+  if (example.count !== undefined && engine === example.engines[0]) {
+    for (let copy = 1; copy <= 2; copy++) {
+      await example.count(url, Body)
     }
-    for (const name of names) {
-      const example = examples[name]
-      assert(example !== undefined)
-      for (const sql of [
-        'DELETE FROM orders',
-        'DELETE FROM customers',
-        `INSERT INTO customers (name) VALUES ('${CUSTOMER}')`,
-      ]) {
-        await query(sql)
-      }
-
-      await example.place(url)
-      const orders = await query('SELECT id, customer FROM orders')
-      assert.equal(orders.length, 1, 'one order was placed, the other one was rolled back')
-      assert.equal(orders[0]?.['customer'], CUSTOMER)
-
-      await stack.invoke('relay')
-      const { Messages = [] } = await queue.send(
-        new ReceiveMessageCommand({
-          QueueUrl: queues['orders'],
-          MaxNumberOfMessages: 10,
-          MessageSystemAttributeNames: ['MessageGroupId'],
-        }),
-      )
-      assert.equal(Messages.length, 1, 'the event of the order that was rolled back does not exist')
-      const [{ Body = '', Attributes, ReceiptHandle } = {}] = Messages
-      await queue.send(new DeleteMessageCommand({ QueueUrl: queues['orders'], ReceiptHandle }))
-
-      const payload = new RegExp(
-        `"data":\\{"orderId": ?${String(orders[0]['id'])}, ?"customer": ?"${CUSTOMER}"\\}\\}$`,
-        'u',
-      )
-      assert.match(Body, payload)
-      assert.equal(Attributes?.MessageGroupId, `order-${String(orders[0]['id'])}`)
-
-      if (example.count !== undefined && engine === example.engines[0]) {
-        for (let copy = 1; copy <= 2; copy++) {
-          await example.count(url, Body)
-        }
-        assert.deepEqual(
-          (await query('SELECT orders FROM customers')).map(Object.values),
-          [[1]],
-          'a copy has no second effect',
-        )
-      }
-      process.stdout.write(`${name} on ${engine}: ok\n`)
-    }
-  } finally {
-    queue.destroy()
-    await database.end()
-    await stack.stop()
+    assert.deepEqual(
+      (await query('SELECT orders FROM customers')).map(Object.values),
+      [[1]],
+      'a copy has no second effect',
+    )
   }
 }
 
@@ -246,27 +233,30 @@ if (unknownName !== undefined) {
   throw new Error(`there is no example ${unknownName}; allowed: ${allNames.join(', ')}`)
 }
 
-try {
-  if (selectedNames.some((name) => name.startsWith('spring'))) {
-    await buildSpring()
-  }
-  for (const name of selectedNames) {
-    await examples[name]?.prepare?.()
-  }
-  for (const engine of ['postgres', 'mysql'] as const) {
-    const names = selectedNames.filter((name) => examples[name]?.engines.includes(engine))
-    if (names.length > 0) {
-      await check(engine, names)
-    }
-  }
-  for (const [name, example] of Object.entries(ownTableExamples).filter(([name]) => selectedNames.includes(name))) {
-    await checkAdoption(name, example)
-    process.stdout.write(`${name} on ${example.engine}: ok\n`)
-  }
-  if (selectedNames.includes('spring')) {
-    await checkKafkaConsumer(schemaByEngine.postgres, CUSTOMER, springListener)
-    process.stdout.write('spring from Kafka: ok\n')
-  }
-} finally {
-  await rm(folder, { recursive: true, force: true })
+const steps: Step[] = []
+function addStep(name: string, work: (tools: RunTools) => Promise<unknown>): void {
+  steps.push({ name, check: () => withTools(name, work).then(() => 'passed') })
 }
+
+if (selectedNames.some((name) => name.startsWith('spring'))) {
+  addStep('the Spring build', buildSpring)
+}
+for (const [name, example] of Object.entries(examples).filter(([name]) => selectedNames.includes(name))) {
+  if (example.prepare !== undefined) {
+    addStep(`the ${name} installation`, example.prepare)
+  }
+  for (const engine of example.engines) {
+    addStep(`${name} on ${engine}`, (tools) => check(engine, example, tools))
+  }
+}
+for (const [name, example] of Object.entries(ownTableExamples).filter(([name]) => selectedNames.includes(name))) {
+  addStep(`${name} on ${example.engine}`, () => checkAdoption(name, example))
+}
+if (selectedNames.includes('spring')) {
+  addStep('spring from Kafka', () => checkKafkaConsumer(schemaByEngine.postgres, CUSTOMER, springListener))
+}
+
+await withTools('examples', async (tools) => {
+  tools.atEnd(() => rm(folder, { recursive: true, force: true }))
+  reportResults(await runSteps('examples', steps))
+})
