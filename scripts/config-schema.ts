@@ -1,11 +1,11 @@
 // Writes config.schema.json. The package build runs this script.
-import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import type { PropertyDoc } from '../src/destinations/shared/config-property.js'
 import { partialConfigSchema, stackConfigSchema } from '../src/config/file/schema.js'
 import { tuningNames } from '../src/config/relay-tuning.js'
 import { type Setting, relaySettings } from '../src/config/settings.js'
+import { writeGeneratedFile } from './generated-file.js'
 
 /** Returns the contents of config.schema.json, which editors use for completion and validation. */
 export function renderConfigSchema(): string {
@@ -56,5 +56,5 @@ function withDescription(_key: string, node: unknown): unknown {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  writeFileSync(new URL('../config.schema.json', import.meta.url), renderConfigSchema())
+  writeGeneratedFile('config.schema.json', renderConfigSchema())
 }

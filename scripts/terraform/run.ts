@@ -1,6 +1,6 @@
 // Writes the generated files of deploy/terraform: `npm run generate`. With --check it only reports
 // stale ones.
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { writeGeneratedFile } from '../generated-file.js'
 import { buildAlarmBlocks } from './alarms.js'
 import { buildDefinitionsBlock } from './definitions.js'
 import { buildVariableBlocks } from './variables.js'
@@ -18,15 +18,9 @@ const files = [
 ]
 
 for (const { name, source, blocks } of files) {
-  const file = new URL(`../../deploy/terraform/${name}`, import.meta.url)
   const text = `${[`# Generated from ${source} by \`${COMMAND}\`. Do not edit.`, ...blocks].join('\n\n')}\n`
   if (/MARKER|\$\{Token\[/.test(text)) {
     throw new Error(`${name} would contain an input that has no expression in the module`)
   }
-  if (!process.argv.includes('--check')) {
-    writeFileSync(file, text)
-  } else if (!existsSync(file) || readFileSync(file, 'utf8') !== text) {
-    console.error(`deploy/terraform/${name} is stale. Run ${COMMAND}`)
-    process.exitCode = 1
-  }
+  writeGeneratedFile(`deploy/terraform/${name}`, text)
 }
