@@ -32,6 +32,10 @@ test.each(rows.map((row) => [row.name, row] as const))(
     const small = await measureWork(row, row.size)
     const large = await measureWork(row, 10 * row.size)
 
+    const listNames = ({ bounded, linear }: Work) => Object.keys({ ...bounded, ...linear })
+    expect(listNames(small), 'the row must measure something').not.toEqual([])
+    expect(listNames(large)).toEqual(listNames(small))
+
     for (const kind of ['bounded', 'linear'] as const) {
       for (const [name, reads] of Object.entries(small[kind] ?? {})) {
         const maxReads = Math.max(row.window?.[rig.engine] ?? 0, allowedGrowth[kind] * reads)
