@@ -14,7 +14,7 @@ module.exports = {
       name: 'rigs-share-no-plumbing',
       severity: 'error',
       comment: 'polling, ports, child programs, cleanup and reporting belong in scripts/support',
-      from: { path: '^test/rigs/([^/]+)/', pathNot: '^test/rigs/account-check/' },
+      from: { path: '^test/rigs/([^/]+)/' },
       to: { path: '^test/rigs/[^/]+/', pathNot: ['^test/rigs/$1/', ...sharedByRigs] },
     },
     {
