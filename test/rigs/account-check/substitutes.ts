@@ -1,4 +1,4 @@
-// Supplies what MiniStack doesn't do. docs/reference/verified.md lists these substitutes.
+// Supplies what MiniStack doesn't do. docs/contributing/test-matrix.md lists these substitutes.
 import assert from 'node:assert'
 import { randomUUID } from 'node:crypto'
 import { DeleteStackCommand, type CloudFormationClient, type DeleteStackInput } from '@aws-sdk/client-cloudformation'
