@@ -34,6 +34,11 @@ export interface Fact {
   /** The file explains each strength of evidence. */
   readonly evidence: string
   readonly source: string
+  /**
+   * The source file that stops working if the fact is wrong. A difference then fails the check, so put wording that the
+   * code doesn't read in a separate fact.
+   */
+  readonly reliedOnBy?: string
   /** How the local Data API intentionally differs. Also listed in docs/reference/local.md. */
   readonly localDifference?: string
   readonly steps?: readonly Step[]

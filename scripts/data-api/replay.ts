@@ -1,7 +1,9 @@
 // Sends a fact's steps to a Data API and checks the raw responses.
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { RDSData, type RDSDataClientConfig } from '@aws-sdk/client-rds-data'
+import { getFailureMessage } from '../support/failure.js'
 import type { ExpectedDataApiResponse, Fact, Step } from './facts.js'
 
 export interface ReplayTarget {
@@ -13,6 +15,11 @@ export interface ReplayTarget {
   readonly schema: string
   /** The ARNs of `secretWithoutJson` and `secretWithWrongLogin`, which two facts need. */
   readonly secrets?: Readonly<Record<string, string>>
+}
+
+export interface Mismatch {
+  readonly expected: string
+  readonly seen: string
 }
 
 interface RawResponse {
@@ -29,12 +36,38 @@ const METHODS = {
   RollbackTransaction: 'rollbackTransaction',
 } as const
 
+const MAX_ATTEMPTS = 3
+const RETRY_DELAY_MS = 1000
+
+/** A failure that says nothing about a fact. No replayed fact expects throttling or an unavailable service. */
+class TransientError extends Error {}
+
+const isTransient = (response: RawResponse): boolean =>
+  [429, 502, 503, 504].includes(response.status) || getErrorName(response) === 'ThrottlingException'
+
 export const needsOtherSecret = (fact: Fact): boolean => JSON.stringify(fact.steps).includes('{secretWith')
 
-/** Describes the first unexpected response, or returns undefined if all responses match. */
-export async function replay(fact: Fact, target: ReplayTarget): Promise<string | undefined> {
+/** Returns the first unexpected response, or undefined if all responses match. Starts over after a transient error. */
+export async function replay(fact: Fact, target: ReplayTarget): Promise<Mismatch | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      // Each attempt needs its own table because the previous one may have left rows.
+      return await replaySteps(fact, target, `${fact.id.replaceAll('-', '_')}_${attempt}`)
+    } catch (error) {
+      if (!(error instanceof TransientError)) {
+        throw error
+      }
+      if (attempt === MAX_ATTEMPTS) {
+        return { expected: `a usable response within ${MAX_ATTEMPTS} attempts`, seen: error.message }
+      }
+      await sleep(RETRY_DELAY_MS)
+    }
+  }
+}
+
+async function replaySteps(fact: Fact, target: ReplayTarget, table: string): Promise<Mismatch | undefined> {
   const [, , , region = '', account = ''] = target.resourceArn.split(':')
-  const names: Record<string, string> = { ...target.secrets, region, account, t: fact.id.replaceAll('-', '_') }
+  const names: Record<string, string> = { ...target.secrets, region, account, t: table }
   names['padding'] = 'x'.repeat(70_000)
   try {
     for (const step of fact.steps ?? []) {
@@ -51,8 +84,7 @@ export async function replay(fact: Fact, target: ReplayTarget): Promise<string |
         continue
       }
 
-      const description = `${actual.status} ${getErrorName(actual)} ${JSON.stringify(actual.body).slice(0, 500)}`
-      return `expected ${JSON.stringify(expect)}, but got ${description}`
+      return { expected: JSON.stringify(expect), seen: formatResponse(actual) }
     }
     return undefined
   } finally {
@@ -65,7 +97,8 @@ export async function replay(fact: Fact, target: ReplayTarget): Promise<string |
 /** Signs the request using the SDK but reads the raw response, since the SDK's parser loses digits and nulls. */
 async function send(target: ReplayTarget, { call = 'Execute', ...members }: Step): Promise<RawResponse> {
   const { clientConfig, resourceArn, secretArn, database } = target
-  const client = new RDSData({ ...clientConfig, maxAttempts: 1 })
+  const requestHandler = { requestTimeout: 60_000, throwOnRequestTimeout: true }
+  const client = new RDSData({ ...clientConfig, requestHandler, maxAttempts: 1 })
 
   let rawResponse: RawResponse | undefined
   client.middlewareStack.add(
@@ -90,12 +123,18 @@ async function send(target: ReplayTarget, { call = 'Execute', ...members }: Step
   client.destroy()
 
   if (rawResponse === undefined) {
-    throw failure
+    throw new TransientError(getFailureMessage(failure).replaceAll('\n', ' '))
+  }
+  if (isTransient(rawResponse)) {
+    throw new TransientError(formatResponse(rawResponse))
   }
   return rawResponse
 }
 
 const getErrorName = ({ errorHeader }: RawResponse): string => errorHeader.split(':')[0] ?? ''
+
+const formatResponse = (response: RawResponse): string =>
+  `${response.status} ${getErrorName(response)} ${JSON.stringify(response.body).slice(0, 500)}`
 
 function matches(
   actual: RawResponse,

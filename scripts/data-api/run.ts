@@ -1,9 +1,10 @@
 // `npm run data-api-check` times a cluster's calls and replays facts.json in a temporary schema. It prints each
-// unexpected response and exits with 1 if there are any, or with 2 if it couldn't finish.
+// unexpected response and exits with 1 if the product relies on that fact, or with 2 if it couldn't finish.
 import { randomBytes } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { openDataApi } from '../../src/db/data-api/database.js'
 import { detectEngineName } from '../../src/store/shared/engine-name.js'
+import { formatDifference, formatOtherDifferences, toDifference, type Difference } from './differences.js'
 import { getReplayableFacts } from './facts.js'
 import { printLatencies } from './latency.js'
 import { needsOtherSecret, replay } from './replay.js'
@@ -50,26 +51,39 @@ async function check(): Promise<number> {
 
   console.log(`Working in the schema ${target.schema}`)
   const selectedFacts = getReplayableFacts(engine).filter((fact) => !needsOtherSecret(fact))
-  let differenceCount = 0
+  const otherDifferences: Difference[] = []
+  let failureCount = 0
 
   await run(`CREATE SCHEMA IF NOT EXISTS ${target.schema}`)
   try {
     for (const fact of selectedFacts) {
       interruption.signal.throwIfAborted()
-      const difference = await replay(fact, target)
-      if (difference === undefined) {
+      const mismatch = await replay(fact, target)
+      if (mismatch === undefined) {
         continue
       }
-      differenceCount++
-      console.log(`${fact.id} (${fact.evidence}): ${fact.situation}\n  ${difference}`)
+
+      const difference = toDifference(fact, mismatch)
+      if (fact.reliedOnBy === undefined) {
+        otherDifferences.push(difference)
+      } else {
+        failureCount++
+        console.log(`${formatDifference(difference)}\n  Relied on by: ${fact.reliedOnBy}`)
+      }
     }
   } finally {
     await run(`DROP SCHEMA IF EXISTS ${target.schema}${engine === 'postgres' ? ' CASCADE' : ''}`)
     console.log(`Removed the schema ${target.schema}`)
     await database.close()
   }
-  console.log(`${selectedFacts.length - differenceCount} as expected, ${differenceCount} different`)
-  return differenceCount === 0 ? 0 : 1
+
+  const differenceCount = failureCount + otherDifferences.length
+  const counts = `${selectedFacts.length - differenceCount} as expected, ${differenceCount} different`
+  console.log(`${counts}. Outbox Relay relies on ${failureCount} of the facts that differ.`)
+  if (otherDifferences.length > 0) {
+    console.log(formatOtherDifferences(otherDifferences))
+  }
+  return failureCount === 0 ? 0 : 1
 }
 
 process.exitCode = await check().catch((error: unknown) => {

@@ -257,6 +257,7 @@ test('errors recorded on Aurora are permanent except for secret, size, transacti
     'statement-after-commit': 'transaction-lost, never',
     'commit-after-rollback': 'transaction-lost, never',
     'rollback-after-commit': 'transaction-lost, never',
+    'ended-transaction-text': 'transaction-lost, never',
     'statement-after-error': 'transaction-lost, never',
     'mysql-rollback-after-large-result': 'ambiguous, backoff',
     'transaction-idle': 'transaction-lost, never',
