@@ -2,13 +2,13 @@
 import assert from 'node:assert'
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { GetSecretValueCommand, RotateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import { splitOutput } from '../data-api/differences.js'
 import { tail } from '../support/failure.js'
-import { waitFor } from '../support/poll.js'
 import { mustSucceed } from '../support/program.js'
-import { DeployedOutbox, requestHandler } from './deployed-outbox.js'
+import { checkExit, DeployedOutbox, requestHandler } from './deployed-outbox.js'
 import { FAILING_RESOURCE } from './plan.js'
 import type { Programs } from './programs.js'
-import type { Check } from './runner.js'
+import type { Check, NoteDifference } from './runner.js'
 import { formatEvent, isMigrationEvent, type ThrowawayStack } from './stack.js'
 
 /** The alarm needs three minutes above its one-minute threshold, and metrics from logs arrive late. */
@@ -25,11 +25,10 @@ interface Context {
   readonly stack: ThrowawayStack
   readonly programs: Programs
   readonly outbox: DeployedOutbox
-  readonly signal: AbortSignal
 }
 
 export function buildChecks(stack: ThrowawayStack, programs: Programs, signal: AbortSignal): readonly Check[] {
-  const context = { stack, programs, signal, outbox: new DeployedOutbox(programs, signal) }
+  const context = { stack, programs, outbox: new DeployedOutbox(programs, signal) }
   return [
     buildDeploymentCheck(context),
     buildDeliveryCheck(context),
@@ -79,17 +78,24 @@ function buildDeliveryCheck({ outbox }: Context): Check {
   }
 }
 
-function buildAlarmCheck({ outbox, signal }: Context): Check {
-  const isBacklogAlarm = (body: string): boolean =>
-    /"AlarmName": ?"[^"]*BacklogAge/.test(body) && /"NewStateValue": ?"ALARM"/.test(body)
+/** Returns whether a notification says that the paused destination's alarm fired after `sinceMs`. */
+function isNewBacklogAlarm(body: string, sinceMs: number): boolean {
+  const { AlarmName = '', NewStateValue, StateChangeTime = '' } = JSON.parse(body) as Partial<Record<string, string>>
+  return (
+    AlarmName.includes('BacklogAgeAlarmevents') && NewStateValue === 'ALARM' && Date.parse(StateChangeTime) > sinceMs
+  )
+}
 
+function buildAlarmCheck({ outbox }: Context): Check {
   async function run(): Promise<string> {
     const flags = ['--destination', 'events', '--reason', 'account check']
     try {
       await outbox.runCli('pause', ...flags)
       await outbox.write('Delayed')
-      await waitFor('a notification', { seconds: ALARM_SECONDS, intervalMs: 500, signal }, () =>
-        outbox.findMessage('alarm', isBacklogAlarm),
+      const writtenAtMs = outbox.getTimeMs()
+
+      await outbox.poll('a notification', ALARM_SECONDS, () =>
+        outbox.findMessage('alarm', (body) => isNewBacklogAlarm(body, writtenAtMs)),
       )
       return 'the notification arrived'
     } finally {
@@ -102,30 +108,34 @@ function buildAlarmCheck({ outbox, signal }: Context): Check {
 }
 
 function buildDataApiCheck({ outbox }: Context): Check {
-  const run = (): Promise<string> => outbox.runScript('--import', 'tsx', 'scripts/data-api/run.ts')
+  async function run(noteDifference: NoteDifference): Promise<string> {
+    const { code, output } = await outbox.runScript('--import', 'tsx', 'scripts/data-api/run.ts')
 
-  const expected = '`npm run data-api-check` finds no differences'
+    const { summary, otherDifferences } = splitOutput(output)
+    for (const difference of otherDifferences) {
+      noteDifference(difference)
+    }
+    return checkExit({ code, output: summary })
+  }
+
+  const expected = '`npm run data-api-check` confirms every fact that Outbox Relay relies on'
   return { name: 'Data API', minutes: 3, probes: [{ expected, requires: 'a deployed stack', run }] }
 }
 
-function buildRotationCheck({ outbox, signal }: Context): Check {
+function buildRotationCheck({ outbox }: Context): Check {
   const secrets = new SecretsManagerClient({ requestHandler })
 
   async function run(): Promise<string> {
     const SecretId = outbox.getOutput('RelaySecretArn')
     await secrets.send(new RotateSecretCommand({ SecretId }))
-    const user = await waitFor(
-      'a secret for the second user',
-      { seconds: ROTATION_SECONDS, intervalMs: 500, signal },
-      async () => {
-        const { SecretString = '' } = await secrets.send(new GetSecretValueCommand({ SecretId }))
-        // Don't parse the secret, because a parser's error would quote the password.
-        return /"username": ?"(\w+_2)"/.exec(SecretString)?.[1]
-      },
-    )
+    const user = await outbox.poll('a secret for the second user', ROTATION_SECONDS, async () => {
+      const { SecretString = '' } = await secrets.send(new GetSecretValueCommand({ SecretId }))
+      // Don't parse the secret, because a parser's error would quote the password.
+      return /"username": ?"(\w+_2)"/.exec(SecretString)?.[1]
+    })
 
     // The Data API keeps using the previous user for minutes, so a delivery alone wouldn't prove anything.
-    await waitFor('a claim by the second user', { seconds: SECRET_CACHE_SECONDS, intervalMs: 500, signal }, () =>
+    await outbox.poll('a claim by the second user', SECRET_CACHE_SECONDS, () =>
       outbox.query(`SELECT usename::text FROM pg_stat_activity WHERE usename = '${user}' AND query LIKE '%claim(%'`),
     )
     await outbox.receiveEvent('destination', await outbox.write('Rotated'))
@@ -164,10 +174,15 @@ function buildRollbackCheck({ stack, programs, outbox }: Context): Check {
 }
 
 function buildPayloadCheck({ outbox }: Context): Check {
-  async function sendNumber(text: string): Promise<string> {
+  async function sendNumber(text: string, noteDifference: NoteDifference): Promise<string> {
     const body = await outbox.receiveEvent('bus', await outbox.write('BusNumber', `'{"number": ${text}}'`))
     const received = /"number": ?([^\s,}]+)/.exec(body)?.[1]
-    assert(received === text, `the number arrived as ${received}`)
+    assert(received !== undefined, `the event arrived without the number: ${body}`)
+
+    // We promise only the bytes that the relay sends, and the bus may rewrite them.
+    if (received !== text) {
+      noteDifference({ subject: 'A number in a payload passes through the bus.', expected: text, seen: received })
+    }
     return `the number arrived as ${received}`
   }
 
@@ -183,8 +198,8 @@ function buildPayloadCheck({ outbox }: Context): Check {
     name: 'Payloads',
     minutes: 1,
     probes: [
-      { expected: '1.10 passes through the bus unchanged', requires, run: () => sendNumber('1.10') },
-      { expected: '2^53 + 1 passes through the bus unchanged', requires, run: () => sendNumber('9007199254740993') },
+      { expected: '1.10 arrives through the bus', requires, run: (note) => sendNumber('1.10', note) },
+      { expected: '2^53 + 1 arrives through the bus', requires, run: (note) => sendNumber('9007199254740993', note) },
       { expected: 'a 990 kB payload reaches the queue unchanged', requires, run: sendLargeText },
     ],
   }

@@ -3,6 +3,7 @@ import { ExecuteStatementCommand, RDSDataClient } from '@aws-sdk/client-rds-data
 import { DeleteMessageCommand, GetQueueUrlCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { tail } from '../support/failure.js'
 import { waitFor } from '../support/poll.js'
+import type { Exit } from '../support/program.js'
 import { DATABASE } from './plan.js'
 import type { Programs } from './programs.js'
 import type { ThrowawayStack } from './stack.js'
@@ -20,8 +21,9 @@ export type QueueName = keyof typeof queueOutputs
 
 /** Uses the deployed outbox through public AWS APIs. Every resource that it touches comes from a stack output. */
 export class DeployedOutbox {
+  readonly #reader = new RDSDataClient({ requestHandler })
   // A retry could insert an event twice.
-  readonly #dataApi = new RDSDataClient({ requestHandler, maxAttempts: 1 })
+  readonly #writer = new RDSDataClient({ requestHandler, maxAttempts: 1 })
   readonly #sqs = new SQSClient({ requestHandler, useQueueUrlAsEndpoint: false })
   readonly #programs: Programs
   readonly #signal: AbortSignal
@@ -45,44 +47,46 @@ export class DeployedOutbox {
     return value
   }
 
-  /** Runs a statement as the master user and returns the text in its first column, if there's a row. */
+  /** Returns the time on AWS. The SDK measures the offset when the local clock is wrong. */
+  getTimeMs(): number {
+    return Date.now() + this.#writer.config.systemClockOffset
+  }
+
+  /** Repeats a read until it returns a value. It ignores errors, but reports the last one if it times out. */
+  poll<Found>(description: string, seconds: number, read: () => Promise<Found | undefined>): Promise<Found> {
+    return waitFor(description, { seconds, intervalMs: 500, signal: this.#signal, ignoreErrors: true }, read)
+  }
+
+  /** Runs a query as the master user and returns the text in its first column, if there's a row. */
   async query(sql: string): Promise<string | undefined> {
-    const resourceArn = this.getOutput('ClusterArn')
-    const secretArn = this.getOutput('MasterSecretArn')
-    const { records } = await this.#dataApi.send(
-      new ExecuteStatementCommand({ resourceArn, secretArn, database: DATABASE, sql }),
-    )
+    const { records } = await this.#reader.send(this.#buildStatement(sql))
     return records?.[0]?.[0]?.stringValue
   }
 
   /** Writes an event and returns its ID. Types that start with `Bus` are routed to the bus. */
   async write(eventType: string, payloadSql = `'{}'`): Promise<string> {
     const id = randomUUID()
-    await this.query(
-      `INSERT INTO outbox.events (id, event_type, payload) VALUES ('${id}', '${eventType}', ${payloadSql})`,
-    )
+    const sql = `INSERT INTO outbox.events (id, event_type, payload) VALUES ('${id}', '${eventType}', ${payloadSql})`
+    await this.#writer.send(this.#buildStatement(sql))
     return id
   }
 
   /** Waits for an event and returns its message. Throws if the event arrives at the other destination. */
-  receiveEvent(expectedQueue: 'destination' | 'bus', id: string): Promise<string> {
-    return waitFor(
-      `the event in the ${expectedQueue} queue`,
-      { seconds: DELIVERY_SECONDS, intervalMs: 500, signal: this.#signal },
-      async () => {
-        for (const queue of ['destination', 'bus'] as const) {
-          const body = await this.findMessage(queue, (text) => text.includes(id))
-          if (body === undefined) {
-            continue
-          }
-          if (queue !== expectedQueue) {
-            throw new Error(`the event arrived in the ${queue} queue instead of the ${expectedQueue} queue`)
-          }
-          return body
+  async receiveEvent(expectedQueue: 'destination' | 'bus', id: string): Promise<string> {
+    const message = await this.poll(`the event in the ${expectedQueue} queue`, DELIVERY_SECONDS, async () => {
+      for (const queue of ['destination', 'bus'] as const) {
+        const body = await this.findMessage(queue, (text) => text.includes(id))
+        if (body !== undefined) {
+          return { queue, body }
         }
-        return undefined
-      },
-    )
+      }
+      return undefined
+    })
+
+    if (message.queue !== expectedQueue) {
+      throw new Error(`the event arrived in the ${message.queue} queue instead of the ${expectedQueue} queue`)
+    }
+    return message.body
   }
 
   /** Receives and deletes a batch of messages, and returns the first one that matches. */
@@ -94,26 +98,38 @@ export class DeployedOutbox {
     )
 
     for (const { ReceiptHandle } of Messages) {
-      await this.#sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }))
+      // Ignore errors. The message might be deleted anyway, so the next poll wouldn't find it.
+      await this.#sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle })).catch(() => undefined)
     }
     return Messages.map(({ Body = '' }) => Body).find(isMatch)
   }
 
-  runCli(...args: readonly string[]): Promise<string> {
-    return this.runScript('dist/esm/bin/outbox.js', ...args)
+  /** Returns the CLI's output. Throws if it fails. */
+  async runCli(...args: readonly string[]): Promise<string> {
+    return checkExit(await this.runScript('dist/esm/bin/outbox.js', ...args))
   }
 
-  /** Runs Node.js with the cluster's connection settings and returns the output. Throws if the script fails. */
-  async runScript(...args: readonly string[]): Promise<string> {
-    const { code, output } = await this.#programs.runNode(args, {
+  /** Runs Node.js with the cluster's connection settings. */
+  runScript(...args: readonly string[]): Promise<Exit> {
+    return this.#programs.runNode(args, {
       OUTBOX_CLUSTER_ARN: this.getOutput('ClusterArn'),
       OUTBOX_SECRET_ARN: this.getOutput('MasterSecretArn'),
       OUTBOX_DATABASE: DATABASE,
       AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     })
-    if (code !== 0) {
-      throw new Error(`exit code ${code}\n${tail(output, OUTPUT_LINES)}`)
-    }
-    return tail(output, OUTPUT_LINES)
   }
+
+  #buildStatement(sql: string): ExecuteStatementCommand {
+    const resourceArn = this.getOutput('ClusterArn')
+    const secretArn = this.getOutput('MasterSecretArn')
+    return new ExecuteStatementCommand({ resourceArn, secretArn, database: DATABASE, sql })
+  }
+}
+
+/** Returns the end of a script's output, or throws an error that contains it if the script failed. */
+export function checkExit({ code, output }: Exit): string {
+  if (code !== 0) {
+    throw new Error(`exit code ${code ?? 'none'}\n${tail(output, OUTPUT_LINES)}`)
+  }
+  return tail(output, OUTPUT_LINES)
 }

@@ -72,7 +72,7 @@ To proceed, run:
   npm run account-check -- --account ${account}`
 }
 
-/** Uses the trial's version so that users can replace a withdrawn version as the trial's guide describes. */
+/** Uses the trial's version so that users can replace a withdrawn version by editing the trial's file. */
 function readEngineVersion(): string {
   const trial = parseStackConfig(JSON.parse(readFileSync(path.join(root, 'examples/config/trial-lts.json'), 'utf8')))
   return trial.cluster.create?.engineVersion ?? defaultVersions['aurora-postgresql']

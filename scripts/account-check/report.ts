@@ -3,6 +3,7 @@ import { homedir, tmpdir } from 'node:os'
 import path from 'node:path'
 import { root } from '../build.mjs'
 import { maskIdentifiers } from '../../src/operations/format/mask-identifiers.js'
+import { formatDifference } from '../data-api/differences.js'
 import type { CheckResult, Observation } from './runner.js'
 
 export interface Report {
@@ -28,15 +29,33 @@ export function formatReport({ commit, region, engineVersion, checkNames, result
     '# Outbox Relay account check',
     `- Commit: ${commit}\n- Region: ${region}\n- Engine: Aurora PostgreSQL ${engineVersion}`,
     ['| Check | Result | Duration |', '| --- | --- | --- |', ...rows].join('\n'),
+    ...formatDifferences(results),
     ...details,
   ]
   return `${blocks.join('\n\n')}\n`
 }
 
-/** Indents what was seen so that Markdown shows it as text, regardless of what it contains. */
-export function formatObservation({ outcome, expected, seen }: Observation): string {
-  const lines = mask(seen).split(/\r\n?|\n/)
-  return `**${outcome}.** Expected: ${expected}. Seen:\n\n${lines.map((line) => `    ${line}`).join('\n')}`
+/** Returns the blocks of the section on differences, or none if there are no differences. */
+export function formatDifferences(results: readonly CheckResult[]): string[] {
+  const differences = results.flatMap((result) => result.differences)
+  if (differences.length === 0) {
+    return []
+  }
+  return [
+    "## Differences that don't fail the check",
+    "AWS didn't behave as we expected in these cases, but Outbox Relay doesn't rely on them. " +
+      'Please attach this report to an issue in our repository so that we can correct our assumptions.',
+    ...differences.map((difference) => formatAsText(formatDifference(difference))),
+  ]
+}
+
+export const formatObservation = ({ outcome, expected, seen }: Observation): string =>
+  `**${outcome}.** Expected: ${expected}. Seen:\n\n${formatAsText(seen)}`
+
+/** Masks and indents the text so that Markdown shows it literally, regardless of what it contains. */
+function formatAsText(text: string): string {
+  const lines = mask(text).split(/\r\n?|\n/)
+  return lines.map((line) => `    ${line}`).join('\n')
 }
 
 function mask(text: string): string {

@@ -1,7 +1,7 @@
 // `npm run account-check -- --account ID` deploys a throwaway stack to an AWS account, checks it and deletes it. It
-// exits with 1 if a check didn't pass, with 2 if it didn't start, and with 3 if resources may remain. See "Try it on
-// your account" in docs/reference/verified.md. The npm script uses `exec` because Ctrl-C would otherwise end
-// npm's shell and discard the exit code.
+// exits with 1 if a check didn't pass, with 2 if it didn't start, and with 3 if resources may remain. See
+// docs/guide/account-check.md. The npm script uses `exec` because Ctrl-C would otherwise end npm's shell and discard
+// the exit code.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,7 @@ import { buildChecks } from './checks.js'
 import { requestHandler } from './deployed-outbox.js'
 import { checkAccount, confirmPlan, type Plan } from './plan.js'
 import { createPrograms } from './programs.js'
-import { formatObservation, formatReport } from './report.js'
+import { formatDifferences, formatObservation, formatReport } from './report.js'
 import { CheckRunner, type Check, type CheckResult } from './runner.js'
 import { ThrowawayStack } from './stack.js'
 
@@ -43,7 +43,7 @@ async function prepare(): Promise<Run> {
 function readCommit(): string {
   try {
     const args = ['describe', '--always', '--dirty', '--exclude', '*']
-    return execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe' }).trim()
+    return execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe', timeout: 60_000 }).trim()
   } catch {
     return "unknown, because the folder isn't a Git clone"
   }
@@ -123,11 +123,14 @@ async function checkAndRemove(run: Run): Promise<number> {
     record(await new CheckRunner(console.log).run(removal))
   }
 
+  for (const block of formatDifferences(results)) {
+    console.log(`\n${block}`)
+  }
   console.log(`\nThe report is in ${reportFile}`)
   if (results.at(-1)?.outcome !== 'Passed') {
     console.log('Resources may remain and cost money. Renew your credentials if they expired, and run:')
     console.log(deletionCommand)
-    console.log('Then follow "If the stack remains" in docs/reference/verified.md.')
+    console.log('Then follow "If the stack remains" in docs/guide/account-check.md.')
     return EXIT.resourcesRemain
   }
   console.log('The stack is gone.')

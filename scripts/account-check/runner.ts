@@ -1,4 +1,5 @@
 // Runs checks in order and decides their results.
+import type { Difference } from '../data-api/differences.js'
 import { getFailureMessage } from '../support/failure.js'
 
 const PROGRESS_INTERVAL_MS = 60_000
@@ -7,13 +8,19 @@ const INTERRUPTED = 'the command was interrupted'
 /** Something that later probes can't run without. */
 export type Prerequisite = 'a deployed stack' | 'a working relay'
 
+export type NoteDifference = (difference: Difference) => void
+
 /** One question about AWS. */
 export interface Probe {
   readonly expected: string
   readonly requires?: Prerequisite
   readonly provides?: Prerequisite
-  /** Returns what it saw, or throws an error that says what it saw instead. */
-  run(): Promise<string>
+  /**
+   * Returns what it saw, or throws an error that says what it saw instead.
+   *
+   * @param noteDifference Records a wrong assumption that the product doesn't rely on, without failing the probe.
+   */
+  run(noteDifference: NoteDifference): Promise<string>
 }
 
 /** A check passes only if all of its probes pass. */
@@ -37,6 +44,7 @@ export interface CheckResult {
   readonly outcome: Outcome
   readonly seconds: number
   readonly observations: readonly Observation[]
+  readonly differences: readonly Difference[]
 }
 
 /** Runs checks and remembers which prerequisites they've provided. */
@@ -63,25 +71,27 @@ export class CheckRunner {
     )
 
     const observations: Observation[] = []
+    const differences: Difference[] = []
     for (const probe of probes) {
-      observations.push({ expected: probe.expected, ...(await this.#observe(probe)) })
+      const observation = await this.#observe(probe, (difference) => differences.push(difference))
+      observations.push({ expected: probe.expected, ...observation })
     }
     clearInterval(progress)
 
     const outcome = combineOutcomes(observations)
     const seconds = getSeconds()
     this.#print(`${name}: ${outcome.toLowerCase()} (${seconds} s)`)
-    return { name, outcome, seconds, observations }
+    return { name, outcome, seconds, observations, differences }
   }
 
-  async #observe(probe: Probe): Promise<Omit<Observation, 'expected'>> {
+  async #observe(probe: Probe, noteDifference: NoteDifference): Promise<Omit<Observation, 'expected'>> {
     const obstacle = this.#findObstacle(probe)
     if (obstacle !== undefined) {
       return { outcome: 'Not run', seen: obstacle }
     }
 
     try {
-      const seen = await probe.run()
+      const seen = await probe.run(noteDifference)
       if (probe.provides !== undefined) {
         this.#provided.add(probe.provides)
       }

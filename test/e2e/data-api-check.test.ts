@@ -38,7 +38,9 @@ test('npm run data-api-check exits with 1 and names the code if it relies on a f
   for (const sql of PLANT_DIFFERENCE_SQL) {
     await client.query(sql)
   }
-  onTestFinished(async () => void (await client.query('DROP FUNCTION plant_difference CASCADE')))
+  onTestFinished(async () => {
+    await client.query('DROP FUNCTION plant_difference CASCADE')
+  })
 
   const { code, out } = await runCheck()
 

@@ -20,7 +20,12 @@ const WAIT_SECONDS = 1200
 const ALARM_INTERVAL_MS = 10_000
 
 /** See app.mjs. */
-export type TemplateFault = 'silent-alarms' | 'retained-queues' | 'short-migration-timeout' | 'unrestored-routes'
+export type TemplateFault =
+  | 'silent-alarms'
+  | 'disabled-schedules'
+  | 'retained-queues'
+  | 'short-migration-timeout'
+  | 'unrestored-routes'
 
 export interface EmulatedAccount {
   readonly site: Site

@@ -10,6 +10,7 @@ const { CDK_OUTDIR: outdir, EMULATED_MASTER_SECRET: masterSecretArn, EMULATED_FA
 /** Each fault names a resource type and changes the resources of that type. */
 const faults = {
   'silent-alarms': ['AWS::CloudWatch::Alarm', ({ Properties }) => delete Properties.AlarmActions],
+  'disabled-schedules': ['AWS::Scheduler::Schedule', ({ Properties }) => (Properties.State = 'DISABLED')],
   'retained-queues': ['AWS::SQS::Queue', (resource) => (resource.DeletionPolicy = 'Retain')],
   'short-migration-timeout': ['Custom::OutboxMigration', ({ Properties }) => (Properties.ServiceTimeout = '90')],
   // Without the settings, the migrate function can't tell that a delete request is part of a rollback.

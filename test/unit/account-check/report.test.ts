@@ -2,8 +2,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { formatReport } from '../../../scripts/account-check/report.js'
+import type { Difference } from '../../../scripts/data-api/differences.js'
 
-const formatFailure = (seen: string) =>
+const formatFailure = (seen: string, differences: Difference[] = []) =>
   formatReport({
     commit: '7fed6d97',
     region: 'eu-central-1',
@@ -15,6 +16,7 @@ const formatFailure = (seen: string) =>
         outcome: 'Failed',
         seconds: 12,
         observations: [{ outcome: 'Failed', expected: 'a stack', seen }],
+        differences,
       },
     ],
   })
@@ -41,6 +43,13 @@ describe("the account check's report", () => {
           # no stack
       "
     `)
+  })
+
+  it('shows masked differences in their own section, and asks for the report', () => {
+    const report = formatFailure('', [{ subject: 'A call.', expected: 'a result', seen: 'denied in 111122223333' }])
+
+    expect(report).toMatch(/## Differences that don't fail the check\n\n.*Please attach this report/)
+    expect(report).toContain('    A call.\n      Expected: a result\n      Seen: denied in <account>\n\n## Deployment')
   })
 
   it.each([

@@ -31,9 +31,9 @@ describe('CheckRunner', () => {
     const interruption = new AbortController()
     const interrupted: Probe = {
       ...failing,
-      run() {
+      run(noteDifference) {
         interruption.abort()
-        return failing.run()
+        return failing.run(noteDifference)
       },
     }
 
