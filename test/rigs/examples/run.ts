@@ -26,6 +26,7 @@ import { checkKafkaConsumer, type KafkaConsumer } from './kafka-consumer.js'
 
 const CUSTOMER = 'Zoë 📦'
 const folder = await mkdtemp(path.join(tmpdir(), 'outbox-examples-'))
+const ended = new AbortController()
 
 const run = async (
   directory: string,
@@ -34,7 +35,7 @@ const run = async (
   ...args: readonly string[]
 ) => {
   const options = { cwd: directory, env: { ...process.env, ...environment }, timeout: 600_000, maxBuffer: 2 ** 26 }
-  await promisify(execFile)(command, args, options)
+  await promisify(execFile)(command, args, { ...options, signal: ended.signal })
 }
 
 interface Example {
@@ -258,5 +259,6 @@ if (selectedNames.includes('spring')) {
 
 await withTools('examples', async (tools) => {
   tools.atEnd(() => rm(folder, { recursive: true, force: true }))
+  tools.atEnd(() => Promise.resolve(ended.abort()))
   reportResults(await runSteps('examples', steps))
 })
