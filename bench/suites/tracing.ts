@@ -1,7 +1,6 @@
 // Measures what tracing adds to the CPU time of the built relay handler. Every event has a sampled trace context.
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { listen } from '../../scripts/support/ports.js'
 import { startHandlers } from '../support/handlers.js'
 import { interleave, type Suite } from '../support/suite.js'
 
@@ -16,9 +15,7 @@ export const suite: Suite = async (context) => {
     request.resume().on('end', () => response.end())
   })
 
-  await once(collector.listen(0, '127.0.0.1'), 'listening')
-  context.atEnd(() => once(collector.close(), 'close'))
-  const OTEL_EXPORTER_OTLP_ENDPOINT = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`
+  const OTEL_EXPORTER_OTLP_ENDPOINT = await listen(collector, context)
 
   const count = context.size(20_000)
   await query(`ALTER TABLE outbox.events ALTER headers SET DEFAULT '${HEADERS}'`)

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
-import type { Server } from 'node:http'
-import { type AddressInfo, createServer } from 'node:net'
+import type { Server as HttpServer } from 'node:http'
+import { type AddressInfo, createServer, type Server } from 'node:net'
 import type { RunTools } from './cleanup.js'
 
 /** A port that was picked looks free until its program has started. */
@@ -23,12 +23,18 @@ export async function pickFreePort(): Promise<number> {
   })
 }
 
-/** Listens on a free local port until the run ends. Returns the server's URL. */
-export async function listen(server: Server, tools: RunTools): Promise<string> {
+/** Listens on a free loopback port and returns its number. */
+export async function listenLocally(server: Server): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
+  return (server.address() as AddressInfo).port
+}
+
+/** Listens until the run ends. Returns the server's URL. */
+export async function listen(server: HttpServer, tools: RunTools): Promise<string> {
+  const port = await listenLocally(server)
   tools.atEnd(() => {
     server.close().closeAllConnections()
     return once(server, 'close')
   })
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return `http://127.0.0.1:${port}`
 }

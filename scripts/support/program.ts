@@ -29,7 +29,7 @@ export interface ProgramOptions {
 }
 
 export interface RunOptions extends ProgramOptions {
-  readonly signal: AbortSignal
+  readonly signal?: AbortSignal
   /** Stops the program after this time and says so in the last line of its output. The default is one hour. */
   readonly limitSeconds?: number
 }
@@ -75,17 +75,17 @@ export function startProgram(command: string, args: readonly string[], { env, cw
 /** Runs `command` until it exits, the signal aborts or the time limit expires. */
 export async function runProgram(command: string, args: readonly string[], options: RunOptions): Promise<Exit> {
   const { signal, limitSeconds = 3600 } = options
-  signal.throwIfAborted()
+  signal?.throwIfAborted()
 
   const program = startProgram(command, args, options)
   const stop = (): void => void program.stop()
   const limit = AbortSignal.timeout(limitSeconds * 1000)
-  signal.addEventListener('abort', stop)
+  signal?.addEventListener('abort', stop)
   limit.addEventListener('abort', stop)
 
   const exit = await program.ended
   const isLate = limit.aborted
-  signal.removeEventListener('abort', stop)
+  signal?.removeEventListener('abort', stop)
   limit.removeEventListener('abort', stop)
   await program.stop()
 

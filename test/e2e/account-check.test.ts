@@ -1,8 +1,7 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { listenLocally } from '../../scripts/support/ports.js'
 import { startCommand } from '../rigs/account-check/command.js'
 
 const ACCOUNT = '111122223333'
@@ -25,10 +24,10 @@ async function runCommand(...args: string[]) {
       response.writeHead(403).end(formatError('AccessDenied', `not authorized to perform ${action}`))
     }
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
   onTestFinished(() => void server.close())
 
-  const command = startCommand(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, args)
+  const command = startCommand(`http://127.0.0.1:${port}`, args)
   const exitCode = await command.ended
   return { exitCode, output: command.output(), actions }
 }

@@ -1,12 +1,11 @@
-import { once } from 'node:events'
 import { chown, stat, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import { inspect } from 'node:util'
 import { Signer } from '@aws-sdk/rds-signer'
 import { createConnection } from 'mysql2/promise'
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { listenLocally } from '../../scripts/support/ports.js'
 import { usingDatabase } from '../../src/db/open-database.js'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
@@ -69,11 +68,11 @@ const secret = { text: '', reads: 0 }
 const secretsManager = createServer((_request, response) => {
   secret.reads++
   response.end(JSON.stringify({ SecretString: secret.text }))
-}).listen(0, '127.0.0.1')
-await once(secretsManager, 'listening')
+})
+const secretsManagerPort = await listenLocally(secretsManager)
 afterAll(() => void secretsManager.close())
 
-vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${(secretsManager.address() as AddressInfo).port}`)
+vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${secretsManagerPort}`)
 vi.stubEnv('AWS_REGION', 'eu-west-1').stubEnv('AWS_ACCESS_KEY_ID', 'test').stubEnv('AWS_SECRET_ACCESS_KEY', 'test')
 
 /** Installs a server certificate for one host name. */

@@ -2,13 +2,12 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
-import { pickFreePort } from '../../scripts/support/ports.js'
+import { pickFreePort, listenLocally } from '../../scripts/support/ports.js'
 
 const toolPath = (tool: string, program = tool): string =>
   path.join(
@@ -100,9 +99,9 @@ it('Alertmanager triggers and resolves incidents per destination in both PagerDu
       response.end('ok')
     })
   })
-  await once(receiver.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(receiver)
   onTestFinished(() => void receiver.close())
-  const receiverUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`
+  const receiverUrl = `http://127.0.0.1:${port}`
 
   save('slack-webhook-url', `${receiverUrl}/slack\n`)
   save('pagerduty-routing-key', 'routing-key\n')

@@ -1,7 +1,7 @@
-import { once } from 'node:events'
-import { createServer, type AddressInfo } from 'node:net'
+import { createServer } from 'node:net'
 import pg from 'pg'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { startTestDataApi } from '../../support/database/data-api.js'
 import { openForTest, openThroughProxy, run } from '../../support/database/direct.js'
 import { describeDatabase, directly, throughDataApi } from '../contracts/database-contract.js'
@@ -48,9 +48,9 @@ test('the driver retries instead of crashing if a MySQL server responds on the p
       .end('R\0\0\0\n8.4.2-log\0')
     proxy.retarget(Number(new URL(api.pgUrl).port))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const serverPort = await listenLocally(server)
   onTestFinished(() => void server.close())
-  proxy.retarget((server.address() as AddressInfo).port)
+  proxy.retarget(serverPort)
 
   expect(await run(database, 'SELECT 1')).toHaveLength(1)
   expect(proxy.accepted()).toBe(2)

@@ -1,8 +1,7 @@
-import { once } from 'node:events'
 import { type Agent, createServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
 import { GetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { expect, it, onTestFinished } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { buildSdkClientDefaults } from '../../../src/destinations/shared/client-defaults.js'
 import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
 
@@ -18,8 +17,8 @@ it('two SQS destinations with the same endpoint share one HTTPS connection', asy
     return authority.remove()
   })
 
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const endpoint = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const port = await listenLocally(server)
+  const endpoint = `https://127.0.0.1:${port}`
   const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }
 
   for (const name of ['orders', 'invoices']) {

@@ -1,9 +1,9 @@
 import dns from 'node:dns'
-import { once } from 'node:events'
 import http from 'node:http'
-import { type AddressInfo, connect as connectTcp, type LookupFunction, type Socket } from 'node:net'
+import { connect as connectTcp, type LookupFunction, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { adviseOnError } from '../../../src/destinations/kinds.js'
 import { connect } from '../../../src/destinations/webhook/connect.js'
 import { findProxy } from '../../../src/destinations/webhook/proxy-environment.js'
@@ -28,8 +28,8 @@ interface Proxy {
 /** Starts a proxy that forwards every host to one loopback port and sets the proxy environment variables. */
 async function startProxy(targetPort: number, credentials = ''): Promise<Proxy> {
   const listener = http.createServer()
-  await once(listener.listen(0, '127.0.0.1'), 'listening')
-  const proxy: Proxy = { address: `127.0.0.1:${(listener.address() as AddressInfo).port}`, requests: [], status: 200 }
+  const listenerPort = await listenLocally(listener)
+  const proxy: Proxy = { address: `127.0.0.1:${listenerPort}`, requests: [], status: 200 }
 
   const record = ({ method, url, headers }: http.IncomingMessage): void => {
     const sentCredentials = atob(headers['proxy-authorization']?.replace('Basic ', '') ?? '')

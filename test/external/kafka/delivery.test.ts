@@ -1,13 +1,12 @@
 import { execFile } from 'node:child_process'
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { promisify } from 'node:util'
 import { Consumer } from '@platformatic/kafka'
 import pg from 'pg'
 import { type CloudEvent, Kafka } from 'cloudevents'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { pickFreePort } from '../../../scripts/support/ports.js'
+import { pickFreePort, listenLocally } from '../../../scripts/support/ports.js'
 import { createInbox, eventHandler, fromKafka } from '../../../src/client/drivers/pg.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
 import { prepareAll } from '../../e2e/publishers/publisher-contract.js'
@@ -25,8 +24,7 @@ const tap = createServer((socket) => {
   pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined)
   socket.on('data', (chunk: Buffer) => sentThroughTap.push(chunk))
 })
-await once(tap.listen(0, '127.0.0.1'), 'listening')
-const advertisedPort = (tap.address() as AddressInfo).port
+const advertisedPort = await listenLocally(tap)
 
 const kafka = await startKafka({ listeners: { TAPPED: { protocol: 'PLAINTEXT', port, advertisedPort } } })
 const { bootstrapServers } = kafka

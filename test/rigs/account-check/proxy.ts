@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { createServer, request as forward, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { getFailureMessage } from '../../../scripts/support/failure.js'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 /** Sits between the command and MiniStack to rotate secrets and to let the credentials expire. */
 export interface Proxy {
@@ -44,10 +44,10 @@ export async function startProxy(target: string, rotate: (secretId: string) => P
       response.writeHead(500).end(JSON.stringify({ Message: getFailureMessage(error) }))
     })
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
 
   return {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://127.0.0.1:${port}`,
     expireCredentials() {
       areCredentialsExpired = true
     },

@@ -31,13 +31,8 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
   let copies: Queue
 
   async function run(cwd: string, command: string, ...args: readonly string[]): Promise<string> {
-    const env = { ...getSanitizedEnvironment(), AWS_EC2_METADATA_DISABLED: 'true', NO_COLOR: '1' }
-    const result = await runProgram(command, args, {
-      cwd,
-      env,
-      logFile: path.join(directory, 'logs', 'shop.log'),
-      signal,
-    })
+    const env = { ...getSanitizedEnvironment(), NO_COLOR: '1' }
+    const result = await runProgram(command, args, { cwd, env, signal })
     mustSucceed(result)
     return result.output
   }

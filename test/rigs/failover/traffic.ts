@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { waitOrWarn } from '../../../scripts/support/poll.js'
+import { mustSucceed } from '../../../scripts/support/program.js'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { chaosSql } from '../chaos/engine/sql.js'
 import { chaosDatabase, readDatabase, type CommittedEvent } from '../chaos/evidence.js'
@@ -65,10 +66,7 @@ export async function startTraffic(options: TrafficOptions, tools: RunTools): Pr
 }
 
 async function installInboxAndRigTables({ primary, url }: Database): Promise<void> {
-  const { exitCode, output } = await runCli(url, ['migrate', '--inbox'])
-  if (exitCode !== 0) {
-    throw new Error(`the inbox was not installed: ${output}`)
-  }
+  mustSucceed(await runCli(url, ['migrate', '--inbox']))
 
   const connections = await primary.open(primary.databases('outbox').service)
   // The server already tracks commit timestamps, so it doesn't need a restart.

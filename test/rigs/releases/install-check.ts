@@ -5,11 +5,12 @@ import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, readdir, readFile, realpath, writeFile } from 'node:fs/promises'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import manifest from '../../../package.json' with { type: 'json' }
+import { listenLocally } from '../../../scripts/support/ports.js'
 import type { Step } from '../../../scripts/support/steps.js'
 import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { readManifest } from './baseline/built-package.js'
@@ -103,10 +104,9 @@ const steps: readonly Step[] = [
       assert.match(printed, /^function(\naws-cdk-lib is 2\.230\.0, but .*){2}$/)
 
       // The command checks that something listens before it loads a driver.
-      const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+      const server = createServer((socket) => socket.destroy())
       cleanUp.add(() => once(server.close(), 'close'))
-      await once(server, 'listening')
-      const { port } = server.address() as AddressInfo
+      const port = await listenLocally(server)
 
       for (const scheme of ['postgres', 'mysql']) {
         const status = [

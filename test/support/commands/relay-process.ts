@@ -1,9 +1,8 @@
-import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { runCli } from '../../../src/cli/main.js'
 import { fakeTerminal } from './fake-terminal.js'
 
@@ -31,9 +30,9 @@ export async function startProcessRig(databaseUrl: string, relay: object = longT
     })
   })
   server.keepAliveTimeout = 0
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
 
-  const hook = { type: 'webhook', url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, format: 'raw' }
+  const hook = { type: 'webhook', url: `http://127.0.0.1:${port}`, format: 'raw' }
   const config = { installation: 'shop', destinations: { hook }, relay, retentionDays: 0.001 }
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-process-'))
   const rig: ProcessRig = {

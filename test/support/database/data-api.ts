@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../../src/db/data-api/database.js'
 import { createDataApi, type DataApi, type DataApiOptions } from '../../../src/local/data-api/data-api.js'
@@ -213,8 +213,8 @@ export async function serveDataApi({
   })
   // Closing an idle connection just as a client reuses it would be a fault that no test injected.
   server.keepAliveTimeout = 0
-  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const serverPort = await listenLocally(server)
+  const endpoint = `http://127.0.0.1:${serverPort}`
 
   let stopped: Promise<void> | undefined
   const stop = async () => {

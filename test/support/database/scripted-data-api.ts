@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 export interface ScriptedCall {
   /** The last segment of the path, such as `Execute` or `BeginTransaction`. */
@@ -37,9 +37,9 @@ export async function startScriptedDataApi(replies: readonly ScriptedReply[]): P
       sendReply(replies[Math.min(calls.length, replies.length) - 1]!, response)
     })()
   })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const port = await listenLocally(server)
   return {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://127.0.0.1:${port}`,
     calls,
     stop: () =>
       new Promise((resolve) => {

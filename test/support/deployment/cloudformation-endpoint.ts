@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 /** A custom resource's response to CloudFormation. */
 export interface CustomResourceResponse {
@@ -46,10 +46,9 @@ export async function startCloudFormationEndpoint(): Promise<CloudFormationEndpo
     })
   })
 
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
+  const port = await listenLocally(server)
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/answer`,
+    url: `http://127.0.0.1:${port}/answer`,
     received,
     cut: (connections) => void (connectionsToDrop = connections),
     stop: async () => {

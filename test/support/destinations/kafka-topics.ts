@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import {
   alterClientQuotasV1,
   Connection,
@@ -7,6 +6,7 @@ import {
   metadataV12,
   type RecordsBatch,
 } from '@platformatic/kafka'
+import { waitFor } from '../../../scripts/support/poll.js'
 
 const TIMEOUT_MS = 120_000
 const FETCH_BYTES = 4_000_000
@@ -57,18 +57,11 @@ export function kafkaTopics(port: number): KafkaTopics {
     }
   }
 
-  async function read(topic: string, partitions?: readonly number[]): Promise<StoredRecord[]> {
-    const giveUpAtMs = Date.now() + TIMEOUT_MS
-    for (;;) {
-      try {
-        return await withConnection((connection) => readTopic(connection, topic, partitions))
-      } catch (error) {
-        if (Date.now() > giveUpAtMs) {
-          throw error
-        }
-        await sleep(50)
-      }
-    }
+  function read(topic: string, partitions?: readonly number[]): Promise<StoredRecord[]> {
+    const options = { seconds: TIMEOUT_MS / 1000, intervalMs: 50, ignoreErrors: true }
+    return waitFor(`reading ${topic}`, options, () =>
+      withConnection((connection) => readTopic(connection, topic, partitions)),
+    )
   }
 
   return {

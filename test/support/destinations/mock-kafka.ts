@@ -1,7 +1,7 @@
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import { onTestFinished } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 const API_KEYS = { produce: 0, metadata: 3, apiVersions: 18 }
 export const ERROR_CODES = { none: 0, unknownPartition: 3, notLeader: 6, timedOut: 7, notEnoughReplicas: 19 }
@@ -52,9 +52,9 @@ export async function startAlias(getTarget: () => MockBroker): Promise<string> {
     const upstream = connect(Number(getTarget().address.split(':')[1]), '127.0.0.1')
     pipeline(socket, upstream, socket, () => undefined)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
   onTestFinished(() => void server.close())
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+  return `127.0.0.1:${port}`
 }
 
 async function startBroker(
@@ -69,11 +69,11 @@ async function startBroker(
     sockets.add(socket.on('close', () => sockets.delete(socket)))
     serve(socket, isFull ? () => new Promise(() => undefined) : (request) => respond(broker, cluster, request))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
 
   const broker: MockBroker = {
     id,
-    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    address: `127.0.0.1:${port}`,
     partitions: leaders.map((leader) => ({ leader, epoch: 1 })),
     onWrite: (partition) => (broker.partitions[partition]?.leader === id ? ERROR_CODES.none : ERROR_CODES.notLeader),
     onMetadata: () => undefined,

@@ -1,13 +1,14 @@
+import assert from 'node:assert'
 import { execFile, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { connect, type Channel, type GetMessage } from 'amqplib'
+import { waitOrWarn } from '../../../scripts/support/poll.js'
 import { pickFreePort } from '../../../scripts/support/ports.js'
 
 const run = promisify(execFile)
@@ -155,14 +156,11 @@ export async function startRabbitmqNode(erlang: Erlang, nodeName: string, option
     kill: async () => server?.end('SIGKILL'),
     async restart() {
       await server?.end('SIGTERM')
-      server = supervise(join(bin, 'rabbitmq-server'), env)
-      const giveUpAt = performance.now() + START_TIMEOUT_MS
-      while (!server.output().includes('completed with')) {
-        if (server.hasEnded() || performance.now() > giveUpAt) {
-          throw new Error(`RabbitMQ did not start: ${server.output()}`)
-        }
-        await delay(100)
-      }
+      const started = supervise(join(bin, 'rabbitmq-server'), env)
+      server = started
+      const isReady = () => started.output().includes('completed with')
+      await waitOrWarn('the start of RabbitMQ', START_TIMEOUT_MS / 1000, () => isReady() || started.hasEnded())
+      assert(isReady(), `RabbitMQ did not start: ${started.output()}`)
     },
     freeze: () => server?.signal('SIGSTOP'),
     thaw: () => server?.signal('SIGCONT'),

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { cbor } from '@smithy/core/cbor'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 /** How the service treats one request. */
 export type ScriptedReply =
@@ -93,10 +93,10 @@ export async function startScriptedService(): Promise<ScriptedService> {
   })
   // Keep idle connections open so that closing them can't hide a leak.
   server.keepAliveTimeout = 0
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const port = await listenLocally(server)
 
   return {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://127.0.0.1:${port}`,
     requests,
     script: (next) => {
       requests.length = 0

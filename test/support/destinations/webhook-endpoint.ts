@@ -1,8 +1,7 @@
-import { once } from 'node:events'
 import http from 'node:http'
 import https from 'node:https'
-import type { AddressInfo } from 'node:net'
 import { onTestFinished } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 export const SIGNING_SECRET = `whsec_${Buffer.alloc(32, 'current').toString('base64')}`
 
@@ -25,10 +24,9 @@ export interface WebhookEndpoint {
 export async function startWebhookEndpoint(tls?: https.ServerOptions): Promise<WebhookEndpoint> {
   const server = tls === undefined ? http.createServer() : https.createServer(tls)
   server.keepAliveTimeout = 0
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
   onTestFinished(() => server.close().closeAllConnections())
 
-  const { port } = server.address() as AddressInfo
   const endpoint: WebhookEndpoint = {
     url: `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}/path-token?key=query-token`,
     port,

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 export interface DenyingSecrets {
   readonly endpoint: string
@@ -27,9 +27,9 @@ export async function startDenyingSecrets(upstream: string, arns: readonly strin
   }
 
   const server = createServer((request, response) => void handleRequest(request, response))
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const port = await listenLocally(server)
   return {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://127.0.0.1:${port}`,
     stillDenied: () => [...denied],
     stop: () => void server.close(),
   }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { listChildProcesses, isAlive } from '../../../src/local/server/processes.js'
 import type { LocalStackDescription } from '../../../src/local/stack.js'
 import { listDescendants, stillAlive } from '../commands/leftovers.js'
@@ -87,15 +88,8 @@ export async function startLocalProcess(...args: readonly string[]): Promise<Loc
       child.kill(signal)
       const exitStatus = await exited
 
-      // Allow the children up to 15 seconds to exit.
-      const giveUpAt = performance.now() + 15_000
       for (const childPid of children) {
-        while (await isAlive(childPid)) {
-          if (performance.now() > giveUpAt) {
-            throw new Error(`process ${childPid} survived`)
-          }
-          await new Promise((resolve) => setTimeout(resolve, 20))
-        }
+        await waitFor(`the end of process ${childPid}`, { seconds: 15 }, async () => !(await isAlive(childPid)))
       }
       return exitStatus
     },

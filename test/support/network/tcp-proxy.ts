@@ -1,6 +1,6 @@
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { listenLocally } from '../../../scripts/support/ports.js'
 
 /** Forwards TCP connections between two ports on loopback and injects network faults. It does not depend on Vitest. */
 export interface TcpProxy {
@@ -103,8 +103,7 @@ export async function startTcpProxy(targetPort: number): Promise<TcpProxy> {
     forward(link, client, upstream)
     forward(link, upstream, client)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const { port } = server.address() as AddressInfo
+  const port = await listenLocally(server)
 
   return {
     port,

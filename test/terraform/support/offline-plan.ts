@@ -1,10 +1,10 @@
 // Runs plans with the real AWS provider but no account. A stub server responds only to GetCallerIdentity.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { mustSucceed } from '../../../scripts/support/program.js'
 import { ACCOUNT, buildTestArn, REGION } from './names.js'
 import { openWorkspace, type Workspace } from './workspace.js'
@@ -35,10 +35,10 @@ export async function openOfflineWorkspace(): Promise<OfflineWorkspace> {
       body.includes('Action=GetCallerIdentity') ? response.end(IDENTITY) : response.writeHead(400).end(),
     )
   })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const port = await listenLocally(server)
 
   const directory = await mkdtemp(path.join(tmpdir(), 'outbox-terraform-'))
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const endpoint = `http://127.0.0.1:${port}`
   const stop = new AbortController()
   return {
     ...(await openWorkspace({ directory, endpoint, region: REGION, signal: stop.signal })),

@@ -1,7 +1,6 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { maskAddresses } from '../../../src/cli/commands/verify.js'
 import { runCli } from '../../../src/cli/main.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
@@ -50,13 +49,13 @@ it.each([
   const dataApi = createServer((_request, response) => {
     response.writeHead(400, { 'content-type': 'application/json', 'x-amzn-errortype': 'BadRequestException' })
     response.end(JSON.stringify({ message: 'The cluster does not belong to the calling account id 111122223333' }))
-  }).listen(0, '127.0.0.1')
-  await once(dataApi, 'listening')
+  })
+  const port = await listenLocally(dataApi)
   onTestFinished(() => {
     vi.unstubAllEnvs()
     dataApi.close()
   })
-  vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${(dataApi.address() as AddressInfo).port}`)
+  vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${port}`)
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'test')
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'test')
   const terminal = fakeTerminal({

@@ -1,10 +1,9 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { ListEventBusesCommand } from '@aws-sdk/client-eventbridge'
 import { ListTopicsCommand } from '@aws-sdk/client-sns'
 import { ListQueuesCommand } from '@aws-sdk/client-sqs'
 import { expect, it, onTestFinished } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { createEventBridgeClient } from '../../../src/destinations/eventbridge/connect.js'
 import { createSnsClient } from '../../../src/destinations/sns/connect.js'
 import { createSqsClient } from '../../../src/destinations/sqs/connect.js'
@@ -29,10 +28,10 @@ it.each<[string, (endpoint: string) => Promise<unknown>]>([
     const timer = setInterval(() => response.write(' '), 10)
     response.once('close', () => clearInterval(timer))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const port = await listenLocally(server)
   onTestFinished(() => server.close().closeAllConnections())
 
-  await expect(call(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)).rejects.toMatchObject({
+  await expect(call(`http://127.0.0.1:${port}`)).rejects.toMatchObject({
     name: 'TimeoutError',
   })
 })

@@ -1,6 +1,6 @@
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { parsePartialConfig } from '../../../src/config/file/parse.js'
 import { parseProcessConfig } from '../../../src/config/file/process-config.js'
 import type { Publisher } from '../../../src/core/ports/index.js'
@@ -38,8 +38,7 @@ async function open(out: Destination): Promise<Publisher> {
 /** Starts a server that reads everything and never responds, and makes it the endpoint of every AWS service. */
 async function startSilentServer(): Promise<number> {
   const server = createServer((socket) => socket.on('error', () => undefined).resume())
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const { port } = server.address() as AddressInfo
+  const port = await listenLocally(server)
   vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${port}`)
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'test')
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'test')

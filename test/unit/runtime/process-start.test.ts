@@ -1,7 +1,6 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { listenLocally } from '../../../scripts/support/ports.js'
 import { createCredentials } from '../../../src/db/direct/credentials.js'
 import { parseDatabaseUrl } from '../../../src/db/direct/url.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
@@ -17,12 +16,12 @@ const secretArn = 'arn:aws:secretsmanager:xx-start-1:111122223333:secret:shop-a1
 
 let errorName = ''
 const secretsManager = createServer((_, response) => response.writeHead(400).end(JSON.stringify({ __type: errorName })))
-await once(secretsManager.listen(0, '127.0.0.1'), 'listening')
+const port = await listenLocally(secretsManager)
 afterAll(() => secretsManager.close().closeAllConnections())
 
 beforeEach(() => {
   const variables = {
-    AWS_ENDPOINT_URL: `http://127.0.0.1:${(secretsManager.address() as AddressInfo).port}`,
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${port}`,
     AWS_ACCESS_KEY_ID: 'a',
     AWS_SECRET_ACCESS_KEY: 'b',
     AWS_MAX_ATTEMPTS: '1',

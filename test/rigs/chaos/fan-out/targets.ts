@@ -1,9 +1,8 @@
 import { DeleteMessageBatchCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { listenLocally } from '../../../../scripts/support/ports.js'
 import type { DestinationConfig } from '../../../../src/destinations/kinds.js'
 import { queueArn } from '../../../../src/local/config/resources.js'
 import type { LocalStack } from '../../../../src/local/stack.js'
@@ -57,8 +56,8 @@ export async function webhookTarget(tools: RunTools): Promise<Target> {
     )
   })
 
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const proxy = await startTcpProxy((server.address() as AddressInfo).port)
+  const port = await listenLocally(server)
+  const proxy = await startTcpProxy(port)
   tools.atEnd(() => proxy.stop().then(() => server.close()))
   return {
     config: { type: 'webhook', url: `http://127.0.0.1:${proxy.port}/events` },

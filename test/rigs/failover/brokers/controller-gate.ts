@@ -1,7 +1,7 @@
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import { listenLocally } from '../../../../scripts/support/ports.js'
 
 /** A proxy for the Kafka controller that can cut off one broker while clients still reach that broker. */
 export interface ControllerGate {
@@ -34,11 +34,11 @@ export async function startControllerGate(controllerPort: number, tools: RunTool
       pipeline(socket, upstream, socket, () => undefined)
     })
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const serverPort = await listenLocally(server)
   tools.atEnd(() => Promise.resolve(server.close()))
 
   return {
-    port: (server.address() as AddressInfo).port,
+    port: serverPort,
     isolate(brokerId) {
       isolatedIds.add(brokerId)
       for (const [socket, id] of brokerIds) {

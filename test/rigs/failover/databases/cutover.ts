@@ -86,14 +86,14 @@ async function finishReplication(source: DatabaseServer, target: DatabaseServer)
 async function migrateAndCheck(traffic: Traffic, url: string): Promise<readonly string[]> {
   const violations: string[] = []
   const before = await runCli(url, ['doctor'])
-  if (before.exitCode === 0) {
+  if (before.code === 0) {
     violations.push('outbox doctor passed before the migration')
   }
 
   await traffic.relays.install()
 
   const after = await runCli(url, ['doctor'])
-  if (after.exitCode !== 0) {
+  if (after.code !== 0) {
     violations.push(`outbox doctor failed after the migration: ${after.output}`)
   }
   const openFunctions = await traffic.query(OPEN_FUNCTIONS_SQL)
