@@ -29,12 +29,14 @@ export async function listenLocally(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
+/** Closes a server without waiting for its clients. */
+export function closeServer(server: HttpServer): Promise<void> {
+  return new Promise((resolve) => server.close(() => resolve()).closeAllConnections())
+}
+
 /** Listens until the run ends. Returns the server's URL. */
 export async function listen(server: HttpServer, tools: RunTools): Promise<string> {
   const port = await listenLocally(server)
-  tools.atEnd(() => {
-    server.close().closeAllConnections()
-    return once(server, 'close')
-  })
+  tools.atEnd(() => closeServer(server))
   return `http://127.0.0.1:${port}`
 }

@@ -2,9 +2,7 @@ import assert from 'node:assert'
 import { spawn } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
-import { getSanitizedEnvironment } from '../../../scripts/support/program.js'
-import { REGION } from '../../../src/local/protocol/service-call.js'
-import { credentials } from '../deploy-check/cdk.js'
+import { buildEmulatorEnvironment } from '../deploy-check/cdk.js'
 
 /** A run of `npm run account-check` in its own process group, as in a terminal. */
 export interface Command {
@@ -26,17 +24,10 @@ export function startCommand(
   variables: Readonly<Record<string, string>> = {},
 ): Command {
   const env = {
-    ...getSanitizedEnvironment(),
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_REGION: REGION,
-    AWS_ACCESS_KEY_ID: credentials.accessKeyId,
-    AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+    ...buildEmulatorEnvironment(endpoint),
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,
-    AWS_EC2_METADATA_DISABLED: 'true',
     AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
-    CDK_DISABLE_VERSION_CHECK: '1',
-    CDK_DISABLE_CLI_TELEMETRY: 'true',
     ...variables,
   }
   const child = spawn('npm', ['run', '--silent', 'account-check', '--', ...args], {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer, request as forward, type IncomingMessage, type ServerResponse } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { getFailureMessage } from '../../../scripts/support/failure.js'
-import { listenLocally } from '../../../scripts/support/ports.js'
+import { listenLocally, closeServer } from '../../../scripts/support/ports.js'
 
 /** Sits between the command and MiniStack to rotate secrets and to let the credentials expire. */
 export interface Proxy {
@@ -51,9 +51,6 @@ export async function startProxy(target: string, rotate: (secretId: string) => P
     expireCredentials() {
       areCredentialsExpired = true
     },
-    async close() {
-      server.close().closeAllConnections()
-      await once(server, 'close')
-    },
+    close: () => closeServer(server),
   }
 }

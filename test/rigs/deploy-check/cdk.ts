@@ -1,13 +1,24 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
+import { getSanitizedEnvironment, runProgram, type Exit } from '../../../scripts/support/program.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
 /** Any credentials work. When IAM is enforced, these belong to the emulated account's root user. */
 export const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
+
+/** Returns an environment that directs all AWS requests to `endpoint`. */
+export const buildEmulatorEnvironment = (endpoint: string): Record<string, string> => ({
+  ...getSanitizedEnvironment(),
+  AWS_ENDPOINT_URL: endpoint,
+  AWS_REGION: REGION,
+  AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+  AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+  CDK_DISABLE_VERSION_CHECK: '1',
+  CDK_DISABLE_CLI_TELEMETRY: 'true',
+})
 
 export interface CdkOptions {
   /** The emulated account's endpoint. */
@@ -21,7 +32,7 @@ export interface CdkOptions {
   readonly signal: AbortSignal
 }
 
-type Run = (...args: readonly string[]) => Promise<{ readonly code: number | null; readonly output: string }>
+type Run = (...args: readonly string[]) => Promise<Exit>
 
 export interface Cdk {
   /** Runs `npx cdk` with these arguments and returns its exit code and output. */
@@ -36,16 +47,9 @@ export interface Cdk {
 export function createCdk(options: CdkOptions, checkout = root): Cdk {
   const { endpoint, directory, iam, app: script, signal } = options
   const env = {
-    ...getSanitizedEnvironment(),
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_REGION: REGION,
-    AWS_ACCESS_KEY_ID: credentials.accessKeyId,
-    AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
-    AWS_EC2_METADATA_DISABLED: 'true',
+    ...buildEmulatorEnvironment(endpoint),
     // Isolate the CDK's cache that maps access keys to accounts.
     CDK_HOME: path.join(directory, 'cdk-home'),
-    CDK_DISABLE_VERSION_CHECK: '1',
-    CDK_DISABLE_CLI_TELEMETRY: 'true',
     // The CDK's own template rules take two thirds of each synthesis. The stage "templates" runs them.
     CDK_VALIDATION: 'false',
     CI: '1',

@@ -5,12 +5,12 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { CleanUp } from '../../../scripts/support/cleanup.js'
 import { pickFreePort } from '../../../scripts/support/ports.js'
-import { mustSucceed, getSanitizedEnvironment, runProgram, type Program } from '../../../scripts/support/program.js'
+import { mustSucceed, runProgram, type Program } from '../../../scripts/support/program.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { resolveBuiltFile } from '../../../src/local/lambda/package-root.js'
 import { startLocalStack, type LocalStackDescription } from '../../../src/local/stack.js'
 import { openAccount, type Account } from './account.js'
-import { createCdk, credentials, type Cdk, type CdkOptions } from './cdk.js'
+import { createCdk, credentials, type Cdk, type CdkOptions, buildEmulatorEnvironment } from './cdk.js'
 import { startMiniStack } from './ministack.js'
 
 /** The service's database. The local stack always installs its own outbox, which is in another database. */
@@ -120,12 +120,7 @@ export async function openSite({ executable, iam, app, cleanUp, signal }: SiteOp
     },
     async outbox(...args) {
       const env = {
-        ...getSanitizedEnvironment(),
-        AWS_ENDPOINT_URL: description.endpoint,
-        AWS_REGION: description.region,
-        AWS_ACCESS_KEY_ID: credentials.accessKeyId,
-        AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
-        AWS_EC2_METADATA_DISABLED: 'true',
+        ...buildEmulatorEnvironment(description.endpoint),
         OUTBOX_CLUSTER_ARN: resourceArn,
         OUTBOX_SECRET_ARN: secretArn,
         OUTBOX_DATABASE: DATABASE,

@@ -1,8 +1,9 @@
+import type { ScriptResult } from '../../../scripts/support/script.js'
 import { effectName } from '../chaos/consumers/effects.js'
 import type { CommittedEvent, Evidence } from '../chaos/evidence.js'
 import type { WriteResults } from '../chaos/writers.js'
 import { Arrivals, entryName, judgeDeliveries } from '../../support/deliveries/judge.js'
-import { DESTINATION, type ScenarioResult } from './scenario.js'
+import { DESTINATION } from './scenario.js'
 
 /** What the writers, the consumer and the last primary recorded. */
 export interface FailoverEvidence extends Pick<Evidence, 'applied' | 'crashes'> {
@@ -17,7 +18,7 @@ export interface FailoverEvidence extends Pick<Evidence, 'applied' | 'crashes'> 
 }
 
 /** Checks that every committed event arrived in order and took effect once. Duplicate messages are allowed. */
-export function checkEvidence(evidence: FailoverEvidence): ScenarioResult {
+export function checkEvidence(evidence: FailoverEvidence): ScriptResult {
   const { figures, violations } = judgeArrivals(evidence, evidence.arrivals)
   const problems = [
     ...violations,

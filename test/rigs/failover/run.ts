@@ -3,10 +3,10 @@ import { parseArgs } from 'node:util'
 import { type RunTools, withTools } from '../../../scripts/support/cleanup.js'
 import { getFailureMessage } from '../../../scripts/support/failure.js'
 import { toResult } from '../../../scripts/support/results.js'
-import { runScript } from '../../../scripts/support/script.js'
+import { runScript, type ScriptResult } from '../../../scripts/support/script.js'
 import { brokerScenarios } from './brokers/scenarios.js'
 import { databaseScenarios } from './databases/scenarios.js'
-import type { Scenario, ScenarioResult } from './scenario.js'
+import type { Scenario } from './scenario.js'
 
 const scenarios: readonly Scenario[] = [...databaseScenarios, ...brokerScenarios]
 const names = scenarios.map(({ name }) => name).join(', ')
@@ -22,7 +22,7 @@ function selectScenarios(prefixes: readonly string[]): readonly Scenario[] {
 }
 
 /** Runs a scenario and stops its servers. An error fails only this scenario. */
-function runScenario(scenario: Scenario, tools: RunTools): Promise<ScenarioResult> {
+function runScenario(scenario: Scenario, tools: RunTools): Promise<ScriptResult> {
   const say = (line: string): void => tools.say(`${scenario.name}: ${line}`)
   say('starting')
   return withTools(scenario.name, (scenarioTools) => scenario.run({ ...scenarioTools, say })).catch(
@@ -36,7 +36,7 @@ await runScript('failover', async (tools) => {
     return { lines: [usage], violations: [] }
   }
 
-  const results = new Map<string, ScenarioResult>()
+  const results = new Map<string, ScriptResult>()
   for (const scenario of selectScenarios(values.only ?? [])) {
     results.set(scenario.name, await runScenario(scenario, tools))
   }

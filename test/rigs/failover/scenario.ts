@@ -2,12 +2,10 @@ import type { RunTools } from '../../../scripts/support/cleanup.js'
 import type { ScriptResult } from '../../../scripts/support/script.js'
 import type { DestinationConfig } from '../../../src/destinations/kinds.js'
 
-export type ScenarioResult = ScriptResult
-
 export interface Scenario {
   readonly name: string
   /** Starts the servers, injects the faults and checks the result. Cleanup actions run before the next scenario. */
-  run(tools: RunTools): Promise<ScenarioResult>
+  run(tools: RunTools): Promise<ScriptResult>
 }
 
 /** The name of the relays' only destination. */

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { waitOrWarn } from '../../../scripts/support/poll.js'
 import { mustSucceed } from '../../../scripts/support/program.js'
+import type { ScriptResult } from '../../../scripts/support/script.js'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { chaosSql } from '../chaos/engine/sql.js'
 import { chaosDatabase, readDatabase, type CommittedEvent } from '../chaos/evidence.js'
@@ -11,7 +12,7 @@ import { runCli } from './cli.js'
 import { Consumer } from './consumer.js'
 import { queryServer, type Database } from './database.js'
 import { prepareRelays, type Relays, type RelaysOptions } from './relays.js'
-import { DESTINATION, type Destination, type ScenarioResult } from './scenario.js'
+import { DESTINATION, type Destination } from './scenario.js'
 import { Writers } from './writers.js'
 
 /** A recovery includes this many new events, which cover nearly every key. They take about two seconds to write. */
@@ -153,7 +154,7 @@ export class Traffic {
   }
 
   /** Stops the writers, lets the relays and the consumer finish, and checks every event. */
-  async finish(): Promise<ScenarioResult> {
+  async finish(): Promise<ScriptResult> {
     const { writers, consumer, relays } = this.parts
     await writers.stop()
     await waitOrWarn('an empty queue', LIMIT_SECONDS, async () => (await this.#countQueued()) === 0)

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll } from 'vitest'
-import { listenLocally } from '../../../scripts/support/ports.js'
+import { listenLocally, closeServer } from '../../../scripts/support/ports.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../../src/db/data-api/database.js'
 import { createDataApi, type DataApi, type DataApiOptions } from '../../../src/local/data-api/data-api.js'
@@ -218,9 +218,7 @@ export async function serveDataApi({
 
   let stopped: Promise<void> | undefined
   const stop = async () => {
-    const closed = new Promise((done) => server.close(done))
-    server.closeAllConnections()
-    await closed
+    await closeServer(server)
     await dataApi.stop()
     await onStop()
   }

@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import { listenLocally } from '../../../scripts/support/ports.js'
+import { listenLocally, closeServer } from '../../../scripts/support/ports.js'
 
 export interface ScriptedCall {
   /** The last segment of the path, such as `Execute` or `BeginTransaction`. */
@@ -41,11 +41,7 @@ export async function startScriptedDataApi(replies: readonly ScriptedReply[]): P
   return {
     endpoint: `http://127.0.0.1:${port}`,
     calls,
-    stop: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve())
-        server.closeAllConnections()
-      }),
+    stop: () => closeServer(server),
   }
 }
 

@@ -1,6 +1,5 @@
-import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { listenLocally } from '../../../scripts/support/ports.js'
+import { listenLocally, closeServer } from '../../../scripts/support/ports.js'
 
 /** A custom resource's response to CloudFormation. */
 export interface CustomResourceResponse {
@@ -51,11 +50,7 @@ export async function startCloudFormationEndpoint(): Promise<CloudFormationEndpo
     url: `http://127.0.0.1:${port}/answer`,
     received,
     cut: (connections) => void (connectionsToDrop = connections),
-    stop: async () => {
-      server.closeAllConnections()
-      server.close()
-      await once(server, 'close')
-    },
+    stop: () => closeServer(server),
   }
 }
 

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import { cbor } from '@smithy/core/cbor'
-import { listenLocally } from '../../../scripts/support/ports.js'
+import { listenLocally, closeServer } from '../../../scripts/support/ports.js'
 
 /** How the service treats one request. */
 export type ScriptedReply =
@@ -102,11 +102,7 @@ export async function startScriptedService(): Promise<ScriptedService> {
       requests.length = 0
       reply = typeof next === 'function' ? next : () => next
     },
-    stop: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve())
-        server.closeAllConnections()
-      }),
+    stop: () => closeServer(server),
   }
 }
 

@@ -48,7 +48,6 @@ export async function openWorkspace({ directory, endpoint, region, signal }: Wor
     AWS_ENDPOINT_URL: endpoint,
     AWS_ACCESS_KEY_ID: 'test',
     AWS_SECRET_ACCESS_KEY: 'test',
-    AWS_EC2_METADATA_DISABLED: 'true',
     AWS_CONFIG_FILE: path.join(directory, 'no-config'),
     AWS_SHARED_CREDENTIALS_FILE: path.join(directory, 'no-credentials'),
     CHECKPOINT_DISABLE: '1',

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
 import { waitFor } from '../../../../scripts/support/poll.js'
+import type { ScriptResult } from '../../../../scripts/support/script.js'
 import { startDatabase } from '../database.js'
-import type { ScenarioResult } from '../scenario.js'
 import { startTraffic, type Traffic } from '../traffic.js'
 import { type KafkaCluster, startKafkaCluster } from './kafka-cluster.js'
 import { checkStillQueued, CLUSTER_POLL } from './outage.js'
@@ -12,7 +12,7 @@ const SINGLE_EVENT_LIMIT_SECONDS = 45
 const OUTAGE_MS = 10_000
 
 /** Shuts down one leader and kills another. Then it kills a second broker, which stops all writes. */
-export async function loseKafkaBrokers(tools: RunTools): Promise<ScenarioResult> {
+export async function loseKafkaBrokers(tools: RunTools): Promise<ScriptResult> {
   const { cluster, traffic } = await start(tools)
   const [first, second] = cluster.brokers
 
@@ -39,7 +39,7 @@ export async function loseKafkaBrokers(tools: RunTools): Promise<ScenarioResult>
 }
 
 /** Cuts the first bootstrap server off from the controller, once under traffic and once with a single event. */
-export async function fenceKafkaBroker(tools: RunTools): Promise<ScenarioResult> {
+export async function fenceKafkaBroker(tools: RunTools): Promise<ScriptResult> {
   const { cluster, traffic } = await start(tools)
   const [first, , third] = cluster.brokers
 

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import type { ScriptResult } from '../../../../scripts/support/script.js'
 import { startDatabase } from '../database.js'
-import type { ScenarioResult } from '../scenario.js'
 import { startTraffic, type Traffic } from '../traffic.js'
 import { checkStillQueued } from './outage.js'
 import { OTHER_EVENT_TYPE, startRabbitmqCluster } from './rabbitmq-cluster.js'
@@ -10,7 +10,7 @@ import { OTHER_EVENT_TYPE, startRabbitmqCluster } from './rabbitmq-cluster.js'
 const OUTAGE_SECONDS = 40
 
 /** Kills the quorum queue's leader twice, and then a second node so that the queue loses its majority. */
-export async function loseRabbitmqNodes(tools: RunTools): Promise<ScenarioResult> {
+export async function loseRabbitmqNodes(tools: RunTools): Promise<ScriptResult> {
   const database = await startDatabase('postgres', tools)
   const cluster = await startRabbitmqCluster(tools)
   const [first, second, third] = cluster.nodes

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { RunTools } from '../../../../scripts/support/cleanup.js'
+import type { ScriptResult } from '../../../../scripts/support/script.js'
 import { runCli } from '../cli.js'
 import {
   createDatabases,
@@ -12,7 +13,6 @@ import {
   startPostgresServer,
   type DatabaseServer,
 } from '../database.js'
-import type { ScenarioResult } from '../scenario.js'
 import { startTraffic, type Traffic } from '../traffic.js'
 import { waitForRow } from './replicas.js'
 
@@ -22,7 +22,7 @@ const BACKLOG_MS = 3_000
 const OPEN_FUNCTIONS_SQL = `SELECT proname FROM pg_proc
   WHERE pronamespace = 'outbox'::regnamespace AND prosecdef AND has_function_privilege('public', oid, 'EXECUTE')`
 
-export async function runCutover(tools: RunTools): Promise<ScenarioResult> {
+export async function runCutover(tools: RunTools): Promise<ScriptResult> {
   const database = await startDatabase('postgres', tools)
   const source = database.primary
   // By default, the subscriber waits five seconds before it starts another worker.
