@@ -89,10 +89,11 @@ export function explainRetrying(
 
 export function explainFailed(
   diagnostic: DiagnosticWithCause<'events-failed'>,
-  age: string,
+  nowMs: number,
   format: CountFormat,
 ): Explanation {
-  const { count, retrying, actions } = diagnostic
+  const { count, retrying, failedAtMs, actions } = diagnostic
+  const age = formatAge((nowMs - failedAtMs) / 1000)
   const more =
     retrying === 0
       ? ''

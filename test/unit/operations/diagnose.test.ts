@@ -187,6 +187,15 @@ test('outbox status reports failed and pending events with the same error as one
   ).toHaveLength(2)
 })
 
+test('outbox status dates a failure by its own time if older events are still being retried', () => {
+  const pending = { ...cause, errorCode: 'InternalError', oldestMs: nowMs - 9 * HOUR_MS }
+  const failed = { ...pending, failed: true, oldestMs: nowMs - 3 * HOUR_MS }
+
+  expect(findProblems({ causes: [pending, failed] })).toEqual([
+    expect.stringContaining(`event ${id} failed 3 hours ago`),
+  ])
+})
+
 test('outbox status reports a rejected event that has been due for 2 minutes but not for 50 seconds', () => {
   const refused = { ...cause, errorCode: 'AccessDenied', error: 'no', oldestMs: nowMs - 120_000 }
 
