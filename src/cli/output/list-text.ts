@@ -1,5 +1,6 @@
 import { statusLabel } from '../../core/model/debezium.js'
 import { printable } from '../../operations/format/escape.js'
+import { formatDeliveryError } from '../../operations/format/text.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { describeDestination } from './filter-text.js'
 import type { Terminal } from './terminal.js'
@@ -75,6 +76,6 @@ function formatReason(event: EventStatus, width: number | undefined): string[] {
 }
 
 function describeDelay({ waitsFor, lastErrorCode, lastError }: EventStatus): string {
-  const error = lastErrorCode === null ? null : `${lastErrorCode}: ${lastError ?? ''}`
+  const error = lastErrorCode === null ? null : `${lastErrorCode}: ${formatDeliveryError(lastError)}`
   return [waitsFor, error].flatMap((part) => (part === null ? [] : [truncateText(part, 100)])).join('; ')
 }

@@ -1,3 +1,4 @@
+import { formatDeliveryError } from '../../operations/format/text.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { eventAddress, keyAddress } from './shared/address.js'
 import { Ago, State, WaitReason } from './shared/components.js'
@@ -56,8 +57,8 @@ export function EventRows({
                 </span>
               )}
               {row.lastErrorCode !== null && (
-                <small class="short" title={row.lastError ?? ''}>
-                  <strong>{row.lastErrorCode}</strong> {row.lastError}
+                <small class="short" title={formatDeliveryError(row.lastError)}>
+                  <strong>{row.lastErrorCode}</strong> {formatDeliveryError(row.lastError)}
                 </small>
               )}
             </td>

@@ -1,4 +1,5 @@
 import { failedAsInvalid } from '../../core/model/retry-policy.js'
+import { formatDeliveryError } from '../../operations/format/text.js'
 import { ActionButtons } from './action/buttons.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { EventRows } from './event-rows.js'
@@ -40,7 +41,7 @@ export function KeyPage({ destination, orderingKey }: { readonly destination: st
           </h2>
           {blocker.lastErrorCode !== null && (
             <p>
-              <strong>{blocker.lastErrorCode}</strong> {blocker.lastError}
+              <strong>{blocker.lastErrorCode}</strong> {formatDeliveryError(blocker.lastError)}
             </p>
           )}
           <ActionButtons

@@ -2,6 +2,7 @@ import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
 import type { EventDetails, Step } from '../../store/list/event-history.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { displayName, eventActions, retryAction } from '../../operations/actions/catalog.js'
+import { formatDeliveryError } from '../../operations/format/text.js'
 import { useNowMs } from './shared/outbox.js'
 import { Clock } from './shared/components.js'
 import { capitalizeFirst, formatGroupedNumber, destinationLabel, formatShortAge } from './shared/format.js'
@@ -76,9 +77,9 @@ function toHistoryEntry(step: Step): TimelineEntry {
     details: toDetailRows({
       '': reason === null ? null : `“${reason}”`,
       By: actor,
+      Error: errorCode === null ? null : `${errorCode} ${formatDeliveryError(error)}`,
       Attempts: attempts === null || attempts < 2 ? null : String(attempts),
       Message: brokerMessageId === handedToDebezium ? null : brokerMessageId,
-      Error: errorCode === null ? null : `${errorCode} ${error ?? ''}`,
       Replay: replayId,
     }),
   }
@@ -97,8 +98,8 @@ function buildPendingEntries(delivery: EventStatus, createdAtMs: number): readon
 
   const atDestination = `at ${destinationLabel(destination)}`
   const details = toDetailRows({
+    Error: lastErrorCode === null ? null : `${lastErrorCode} ${formatDeliveryError(lastError)}`,
     Attempts: attempts === 0 ? null : formatGroupedNumber(attempts),
-    Error: lastErrorCode === null ? null : `${lastErrorCode} ${lastError ?? ''}`,
   })
   const hasNextAttempt = nextAtMs !== null && nextAtMs > (sinceMs ?? 0)
 

@@ -1,3 +1,4 @@
+import { GAVE_UP } from '../../core/model/stored-texts.js'
 import type { Throughput } from '../diagnostics/throughput.js'
 
 /** Advice for a problem, with supporting evidence. */
@@ -12,6 +13,16 @@ export interface Explanation {
 export function truncateText(text: string, length: number): string {
   const characters = Array.from(text)
   return characters.length <= length ? text : `${characters.slice(0, length - 1).join('')}…`
+}
+
+const ATTEMPTS_BEFORE_ERROR = new RegExp(`^(${GAVE_UP}[^;]*); last error: (.+?)\\.?$`, 's')
+
+/**
+ * Formats a stored delivery error with the destination's message first. The error of an event that used all its
+ * attempts is stored with the counts first because code recognizes it by that prefix.
+ */
+export function formatDeliveryError(storedError: string | null): string {
+  return (storedError ?? '').replace(ATTEMPTS_BEFORE_ERROR, '$2; $1')
 }
 
 /**

@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
+import { decide } from '../../../src/core/model/retry-policy.js'
 import { findSlowestThroughput } from '../../../src/operations/diagnostics/throughput.js'
-import { shortTarget } from '../../../src/operations/format/text.js'
+import { formatDeliveryError, shortTarget } from '../../../src/operations/format/text.js'
 import { commandLine } from '../../../src/operations/format/command-line.js'
 import { printable, printableJson } from '../../../src/operations/format/escape.js'
 import { indentJson } from '../../../src/operations/format/indent-json.js'
@@ -79,4 +80,22 @@ test('the slowest destination determines the overall time to drain', () => {
 
   expect(findSlowestThroughput([fast, slow, fast])).toBe(slow)
   expect(findSlowestThroughput([fast, growing, slow])).toBe(growing)
+})
+
+test.each([
+  ['access denied', 'access denied'],
+  ['Access denied.', 'Access denied'],
+  ['one; last error: two\n$1', 'one; last error: two\n$1'],
+])('the error %j is shown before the attempts of an event that used them all', (reason, shown) => {
+  const rejection = { kind: 'refused', fault: 'unclear', code: 'Code', reason } as const
+  const policy = { maxAttempts: 3, baseMs: 500, capMs: 60_000 }
+  const outcome = decide(rejection, { countedAttempts: 2, attempts: 2 }, true, policy, { next: () => 0 })
+
+  expect(outcome.kind === 'failed' && formatDeliveryError(outcome.error)).toBe(
+    `${shown}; gave up after 3 counted attempts (limit: 3)`,
+  )
+})
+
+test('any other delivery error is shown as it was stored', () => {
+  expect(formatDeliveryError('invalid; last error: none.')).toBe('invalid; last error: none.')
 })
