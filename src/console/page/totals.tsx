@@ -15,7 +15,9 @@ export function Totals({ now: { destinations, throughputs } }: { readonly now: O
     return backlog?.paused && throughput.secondsLeft !== 0 ? { ...throughput, secondsLeft: null } : throughput
   })
 
-  const period = 'Averaged over the last five minutes, or the last ten seconds for destinations with a backlog'
+  const rateMeaning =
+    'Counts an event once per destination. ' +
+    'Averaged over the last five minutes, or the last ten seconds for destinations with a backlog'
   const timeToDrain = formatTimeToDrain(findSlowestThroughput(rates)).replace('-', '–')
   const numbers = [
     ['Waiting', formatQueuedCount(due, destinations), 'Due events, excluding failed and acknowledged events'],
@@ -25,8 +27,8 @@ export function Totals({ now: { destinations, throughputs } }: { readonly now: O
       formatQueuedCount(total(destinations.map((backlog) => backlog.failed)), destinations),
       'Failed events that have not been acknowledged',
     ],
-    ['Written per minute', formatGroupedNumber(total(rates.map((rate) => rate.written))), period],
-    ['Delivered per minute', formatGroupedNumber(total(rates.map((rate) => rate.delivered))), period],
+    ['Written per minute', formatGroupedNumber(total(rates.map((rate) => rate.written))), rateMeaning],
+    ['Delivered per minute', formatGroupedNumber(total(rates.map((rate) => rate.delivered))), rateMeaning],
     [
       'Time to drain',
       timeToDrain,
