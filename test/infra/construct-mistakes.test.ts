@@ -252,7 +252,9 @@ describe('synthesis', () => {
     const routes = [{ eventType: 'Order*', to: ['bus'] }]
     const message =
       'there is no catch-all route ("*"), so events that do not match a route or specify a destination wait in the outbox. ' +
-      'For example, add { "eventType": "*", "to": "bus" } as the last route. If events are already waiting, deploy their consumers first [ack: aurora-outbox-relay:noRouteForOtherEvents]'
+      'They trigger an alarm, which catches misspelled types. To keep this behavior, acknowledge this warning and add a route before a service writes a new type. ' +
+      'If you add { "eventType": "*", "to": "bus" } as the last route instead, events that no consumer subscribes to are dropped without an alarm, ' +
+      'so first deploy the consumers of any waiting events [ack: aurora-outbox-relay:noRouteForOtherEvents]'
     expect(getWarnings(exampleStack({ routes }))).toContain(message)
 
     const stack = otherStack()
