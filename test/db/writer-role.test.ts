@@ -13,11 +13,10 @@ test('a service can write events if the documented SQL granted it outbox_writer 
   const { role, database } = team.app
   await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')
 
-  const blocks = blocksBelow('docs/reference/construct.md', '### Migrations that run before the outbox', 'sql')
+  const blocks = blocksBelow('docs/reference/construct.md', '### Create roles in your migrations', 'sql')
   const [postgres, mysql] = blocks.map((sql) => sql.split(';\n').slice(0, -1))
 
-  await team.asMaster(`CREATE ROLE ${role}`)
-  // A second stage of the cluster finds the role.
+  // A second stage of the cluster finds the roles.
   for (const _ of ['first stage', 'second stage']) {
     for (const sql of (isPostgres ? postgres : mysql)!) {
       await team.asMaster(sql.replace('shop_orders', role))

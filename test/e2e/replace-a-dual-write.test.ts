@@ -1,4 +1,4 @@
-// Runs the code blocks of the `sendMessage` and `putEvents` recipes, and of the steps they share.
+// Runs the code blocks of "Replace a dual write", and of the pages that build on its service.
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,6 +15,8 @@ import {
   DatabaseCluster,
   DatabaseClusterEngine,
 } from 'aws-cdk-lib/aws-rds'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { transformSync } from 'esbuild'
 import { afterAll, expect, test } from 'vitest'
@@ -25,14 +27,17 @@ import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const sections = readSections()
 const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!)
-const [sendMessage = '', queueStack = '', queueService = '', queueTest = ''] = getCodeBlocks(
-  'guide/replace-a-dual-write.md#Replace a `sendMessage` call',
-)
-const [putEvents = '', busStack = '', busService = ''] = getCodeBlocks(
-  'guide/replace-a-dual-write.md#Replace a `putEvents` call',
-)
+const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-dual-write.md#${heading}`)
+const [sendMessage = ''] = getGuideBlocks('Replace a `sendMessage` call')
+const [client = ''] = getGuideBlocks("2. Disable the SDK's retries")
+const [queueService = ''] = getGuideBlocks('3. Write the event in your transaction')
+const [grants = ''] = getGuideBlocks('4. Grant access to the outbox')
+const [, queueTest = ''] = getGuideBlocks('5. Test the service')
+const [queueStack = ''] = getGuideBlocks('6. Deploy')
+const [putEvents = '', busWrite = '', busStack = ''] = getGuideBlocks('Replace a `putEvents` call')
+const busService = queueService.replace(/await outbox\.write\([^]*?\]\)/, () => busWrite)
 const [, busTest = ''] = getCodeBlocks('guide/test-your-service.md#Test your EventBridge rules')
-const [, grants = ''] = getCodeBlocks('guide/existing-app.md#Add a migration')
+const [consumer = ''] = getCodeBlocks('guide/consume-once.md#Write the handler')
 const [drizzleWrite = ''] = getCodeBlocks('guide/other-libraries.md#With Drizzle')
 const [tracedWrite = ''] = getCodeBlocks('guide/tracing.md#Continue an X-Ray trace')
 const [devScript = ''] = getCodeBlocks('reference/local.md#Run your consumer')
@@ -49,7 +54,7 @@ function createProject(files: Record<string, string>): string {
   }
 
   symlinkSync(process.cwd(), path.join(project, 'node_modules/aurora-outbox-relay'))
-  for (const name of ['@aws-sdk', 'drizzle-orm']) {
+  for (const name of ['@aws-sdk', 'drizzle-orm', 'pg']) {
     symlinkSync(path.resolve('node_modules', name), path.join(project, 'node_modules', name))
   }
 
@@ -62,10 +67,17 @@ function createProject(files: Record<string, string>): string {
 /** Runs tests that connect as a service's user with the manual's grant, and returns the report. */
 async function runAsService(tests: string, files: Record<string, string>): Promise<string> {
   expect(tests).toContain('stack.createUser')
-  expect(tests).toContain(/^GRANT [^;]+/m.exec(grants)![0])
 
-  const cwd = createProject({ ...files, 'package.json': '{ "type": "module" }', 'orders.test.js': tests })
-  const { stdout } = await run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })
+  const cwd = createProject({
+    'package.json': '{ "type": "module" }',
+    'database.js': client,
+    'grants.sql': grants,
+    'orders.test.js': tests,
+    ...files,
+  })
+  // Return the report of a failed run too, so that the assertion shows which test failed.
+  const execution = run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })
+  const { stdout } = await execution.catch((error: unknown) => error as { stdout: string })
   return stdout
 }
 
@@ -84,7 +96,14 @@ function createShopStack(code: string): Stack {
     queue: new Queue(stack, 'Shipping'),
     deadLetters: new Queue(stack, 'DeadLetters'),
     bus: new EventBus(stack, 'Bus'),
+    ordersSecret: new Secret(stack, 'OrdersSecret'),
+    orderService: new LambdaFunction(stack, 'Orders', {
+      runtime: Runtime.NODEJS_24_X,
+      handler: 'index.handler',
+      code: Code.fromInline('exports.handler = () => {}'),
+    }),
   }
+  variables.queue.grantSendMessages(variables.orderService)
 
   compileFunction(code.replace(/^\s*import .*$/m, ''), Object.keys(variables)).apply(stack, Object.values(variables))
   return stack
@@ -110,6 +129,13 @@ test("the sendMessage guide's stack reuses the queue in raw format and adds a me
   })
 })
 
+test("the sendMessage guide's stack updates the service after the outbox's migration", () => {
+  const functions = Template.fromStack(createShopStack(queueStack)).findResources('AWS::Lambda::Function')
+  const [, service] = Object.entries(functions).find(([id]) => id.startsWith('Orders'))!
+
+  expect(service['DependsOn']).toContainEqual(expect.stringMatching(/^OutboxMigration/))
+})
+
 test("the sendMessage guide's service sends the same body through the outbox with only the documented grants", async () => {
   const comparison = `
     test('both ways send the same body', async () => {
@@ -124,6 +150,55 @@ test("the sendMessage guide's service sends the same body through the outbox wit
   `
 
   expect(await runAsService(queueTest + comparison, { 'orders.js': queueService })).toMatch(/^# pass 2\n# fail 0$/m)
+})
+
+test("the sendMessage guide's service stores an order only with its event, and an inbox handles the event once", async () => {
+  const moreTests = `
+    const query = async (sql) => {
+      const session = new pg.Client(stack.environment.DATABASE_URL)
+      await session.connect()
+      return (await session.query(sql).finally(() => session.end())).rows
+    }
+    const count = async (id) => (await query(\`SELECT
+      (SELECT count(*) FROM orders WHERE id = \${id})::int AS orders,
+      (SELECT count(*) FROM outbox.events WHERE aggregate_id = 'order-\${id}')::int AS events\`))[0]
+    const failOnce = (operation, fault) => stack.faults.set({ rules: [{ service: 'rds-data', operation, times: 1, fault }] })
+
+    test('the migration runs again through the Data API, one line at a time', async () => {
+      const { createDataApiDatabase } = await import('aurora-outbox-relay/data-api')
+      for (const sql of readFileSync('grants.sql', 'utf8').trim().split('\\n').slice(1)) {
+        await createDataApiDatabase().execute({ sql, repeatable: true })
+      }
+    })
+
+    test('an invalid event rolls back the order', async () => {
+      await assert.rejects(placeOrder({ id: 50, sku: 'book', note: 'x'.repeat(1_000_001) }), /payload/)
+      assert.deepEqual(await count(50), { orders: 0, events: 0 })
+    })
+
+    test('a statement is not sent again after a lost response', async () => {
+      failOnce('ExecuteStatement', { kind: 'drop-reply' })
+      await assert.rejects(placeOrder({ id: 51, sku: 'book' }), (error) => !/duplicate key/.test(error.message))
+      assert.deepEqual(await count(51), { orders: 0, events: 0 })
+    })
+
+    test('the consumer skips a duplicate', async () => {
+      process.env.OUTBOX_SECRET_ARN = await stack.createUser({ role: 'shop_stock', inbox: true })
+      await query("CREATE TABLE stock AS SELECT 'pen' AS sku, 10 AS available; GRANT SELECT, UPDATE ON stock TO shop_stock")
+      const { handler } = await import('./stock.js')
+      await placeOrder({ id: 52, sku: 'pen', quantity: 2 })
+      await stack.invoke('relay')
+      const batch = await stack.receive('shipping')
+
+      assert.deepEqual(await handler(batch), { batchItemFailures: [] })
+      assert.deepEqual(await handler(batch), { batchItemFailures: [] })
+      assert.deepEqual(await query('SELECT available FROM stock'), [{ available: 8 }])
+    })
+  `
+
+  const report = await runAsService(queueTest + moreTests, { 'orders.js': queueService, 'stock.js': consumer })
+
+  expect(report).toMatch(/^# pass 5\n# fail 0$/m)
 })
 
 test("the putEvents guide's stack reuses the bus and configures both event sources without warnings", () => {
@@ -168,7 +243,8 @@ test('the putEvents, ORM and X-Ray examples in the guides write the expected eve
     })
 
     test('the trace is stored if there is one', async () => {
-      const outbox = (await import('aurora-outbox-relay/data-api')).createOutbox()
+      const { createDataApiDatabase, createOutbox } = await import('aurora-outbox-relay/data-api')
+      const owner = createDataApiDatabase(), outbox = createOutbox()
       await owner.execute({ sql: 'DELETE FROM outbox.events', repeatable: true })
       const write = () => owner.transaction(async (tx) => { ${tracedWrite} })
       const root = (process.env._X_AMZN_TRACE_ID = 'Root=1-67891233-abcdef012345678912345678')

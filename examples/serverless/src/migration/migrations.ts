@@ -1,3 +1,7 @@
+/** Creates a role unless it exists. `DataApiUser` also creates its role, and either one can run first. */
+const createRole = (name: string) =>
+  `DO 'BEGIN CREATE ROLE ${name}; EXCEPTION WHEN duplicate_object OR unique_violation THEN NULL; END'`
+
 /**
  * Migrations are applied once, in order. Add a new migration instead of editing a deployed one. Keep changes backward
  * compatible because the previous version of the functions uses the new schema during a deployment and after a rollback.
@@ -10,19 +14,19 @@ export const migrations: Record<string, string[]> = {
       quantity  integer     NOT NULL,
       placed_at timestamptz NOT NULL DEFAULT now()
     )`,
-    'CREATE ROLE shop_orders',
+    createRole('shop_orders'),
     'GRANT SELECT, INSERT ON orders TO shop_orders',
     'GRANT outbox_writer TO shop_orders',
   ],
   '002-stock': [
     'CREATE TABLE stock (sku text PRIMARY KEY, available integer NOT NULL)',
     "INSERT INTO stock (sku, available) VALUES ('book', 100)",
-    'CREATE ROLE shop_stock',
+    createRole('shop_stock'),
     'GRANT SELECT, UPDATE (available) ON stock TO shop_stock',
   ],
   '003-warehouse': [
     'CREATE TABLE picks (position bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, order_id uuid, sku text, quantity integer)',
-    'CREATE ROLE shop_warehouse',
+    createRole('shop_warehouse'),
     'GRANT INSERT ON picks TO shop_warehouse',
   ],
 }
