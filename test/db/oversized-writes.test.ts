@@ -1,7 +1,8 @@
-// A Data API writer must reject an oversized write before it serializes all events, which could exhaust the memory.
+// A Data API writer must reject an oversized write without holding all of its events, which could exhaust the memory.
 import { describe, expect, test } from 'vitest'
 import {
   createDataApiDatabase,
+  createInbox,
   createOutbox,
   type DataApiTransaction,
   type NewEvent,
@@ -20,24 +21,73 @@ const write = (events: readonly NewEvent[]) => database.transaction((tx) => crea
 const repeat = (count: number, event: Omit<NewEvent, 'eventType'>) =>
   Array.from({ length: count }, () => ({ eventType: 'Imported', ...event }))
 
-/** Returns events of 900 kB that count how many of them are serialized. */
-function createCountingEvents() {
-  const counts = { serialized: 0 }
-  const toJSON = () => {
-    counts.serialized += 1
-    return { text }
+const OVERSIZED = repeat(8, { payload: { text } })
+const OVERSIZED_WHEN_ESCAPED = repeat(3, { payload: { text: '"'.repeat(400_000) } })
+
+/** Returns a callback that starts a write with a catch handler, and returns after `ticks` turns of the microtask queue. */
+const writeWithoutAwait = (events: readonly NewEvent[], ticks: number) => async (tx: DataApiTransaction) => {
+  createOutbox()
+    .write(tx, events)
+    .catch(() => undefined)
+  for (let tick = 0; tick < ticks; tick++) {
+    await Promise.resolve()
   }
-  return { counts, events: repeat(20, { payload: { toJSON } }) }
 }
 
-test('a write stops at the first event that exceeds the request limit', async () => {
-  const { counts, events } = createCountingEvents()
-
-  await expect(write(events)).rejects.toMatchObject({
+test('a write keeps no events after the first one that exceeds the request limit', async () => {
+  // Five events of 900 kB are the fewest that exceed 4 MiB.
+  await expect(write(repeat(20, { payload: { text } }))).rejects.toMatchObject({
     field: 'events',
-    message: expect.stringMatching(TOO_LARGE) as string,
+    message: expect.stringMatching(/^the request is at least 450\d{4} bytes/) as string,
   })
-  expect(counts.serialized).toBe(5)
+})
+
+test('an invalid event is reported even if the events before it exceed the limit', async () => {
+  await expect(write([...OVERSIZED, { eventType: '', payload: {} }])).rejects.toMatchObject({ field: 'eventType' })
+})
+
+describe('an oversized write that only has a catch handler', () => {
+  const inbox = createInbox({ consumer: 'importer', database })
+  type Work = (tx: DataApiTransaction) => Promise<void>
+
+  test.for<[string, (work: Work) => Promise<unknown>]>([
+    ['a transaction', (work) => database.transaction(work)],
+    ['a handler', (work) => inbox.handle({ id: crypto.randomUUID() }, work)],
+  ])('fails %s that returns before the finished request is checked', async ([, run]) => {
+    const listOutcomes = async (events: readonly NewEvent[]) => {
+      const outcomes = []
+      for (let ticks = 0; ticks <= 10; ticks++) {
+        const [result] = await Promise.allSettled([run(writeWithoutAwait(events, ticks))])
+        outcomes.push(result.status)
+      }
+      return outcomes
+    }
+    // Without a cached version, every write would wait for a call.
+    await database.serverVersion()
+
+    const outcomes = await listOutcomes(OVERSIZED)
+
+    expect(outcomes[0]).toBe('rejected')
+    expect(outcomes.at(-1)).toBe('fulfilled')
+    expect(outcomes).toEqual(await listOutcomes(OVERSIZED_WHEN_ESCAPED))
+  })
+})
+
+test('a rerun is stopped if it writes fewer events than an oversized write had', async () => {
+  const writes = [OVERSIZED, repeat(OVERSIZED.length - 1, { payload: {} })]
+
+  const result = database.transaction(async (tx) => {
+    await tx.execute('INSERT INTO ballast VALUES (1)')
+    await createOutbox()
+      .write(tx, writes.shift()!)
+      .catch(() => {
+        server.api.inject({ fault: { kind: 'drop-reply' } })
+        return tx.execute('SELECT 1')
+      })
+  })
+
+  await expect(result).rejects.toMatchObject({ kind: 'transaction-lost' })
+  expect(writes).toEqual([])
 })
 
 test('headers count toward the limit', async () => {
@@ -54,9 +104,7 @@ test('a write just below the limit is accepted', async () => {
 })
 
 test('a write is rejected if only escaping takes it over the limit', async () => {
-  const events = repeat(3, { payload: { text: '"'.repeat(400_000) } })
-
-  await expect(write(events)).rejects.toThrow(/^the request is \d+ bytes, which exceeds the RDS Data API limit/)
+  await expect(write(OVERSIZED_WHEN_ESCAPED)).rejects.toThrow(TOO_LARGE)
 })
 
 test.runIf(server.engine === 'mysql')("repeated idempotency keys don't count because they aren't sent", async () => {
@@ -93,6 +141,15 @@ describe.runIf(server.engine === 'postgres')('the deprecated writer', () => {
     const events = repeat(6, { payload: { text } })
 
     const result = writer.transaction((tx) => Promise.all(events.map((event) => tx.writeEvents([event]))))
+
+    await expect(result).rejects.toThrow(TOO_LARGE)
+  })
+
+  test("doesn't commit if the callback ends with an oversized write that only has a catch handler", async () => {
+    const result = database.transaction(async (tx) => {
+      await tx.execute('INSERT INTO ballast VALUES (1)')
+      writer.writeEvents(tx, OVERSIZED).catch(() => undefined)
+    })
 
     await expect(result).rejects.toThrow(TOO_LARGE)
   })

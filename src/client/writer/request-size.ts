@@ -1,35 +1,34 @@
-import { InvalidEventError } from '../../core/model/errors.js'
 import type { NewEventRow } from '../../store/shared/writing-port.js'
 
 /** The Data API limits a request to 4 MiB. This leaves room for the ARNs and the SQL. */
 export const MAX_PARAMETER_BYTES = 4 * 1_024 * 1_024 - 16_384
 
 /**
- * Returns a function to call with each row of one write. It throws as soon as the rows can't fit in a Data API request,
- * because serializing all of them first could exhaust the memory. It only counts a lower bound, so the caller must
- * still check the finished request.
+ * Returns a filter for the rows of one write. It keeps them until they can't fit in a Data API request, because keeping
+ * the rest could exhaust the memory. It counts a lower bound and keeps the row that crosses the limit, so if it drops
+ * any row, the caller's check of the finished request fails.
  *
- * @param field The field to name in the error.
+ * Don't throw here instead. The commit forgets a write whose failure was handled before the callback returned, so an
+ * earlier failure would let `write(tx, events).catch(log)` commit without its events.
  */
-export function createRequestSizeCheck(field: string): (row: NewEventRow) => void {
+export function createRequestFilter(): (row: NewEventRow) => boolean {
   const seenKeys = new Set<string>()
   let minBytes = 0
 
   return ({ id, payload, headers = '', idempotencyKey }) => {
+    if (minBytes > MAX_PARAMETER_BYTES) {
+      return false
+    }
+
     // On MySQL, the request contains only the first event with each idempotency key.
     if (idempotencyKey !== undefined) {
       if (seenKeys.has(idempotencyKey)) {
-        return
+        return true
       }
       seenKeys.add(idempotencyKey)
     }
 
     minBytes += id.length + payload.length + headers.length
-    if (minBytes > MAX_PARAMETER_BYTES) {
-      throw new InvalidEventError(
-        field,
-        `the request is at least ${minBytes} bytes, which exceeds the RDS Data API limit of ${MAX_PARAMETER_BYTES}: write fewer events per call`,
-      )
-    }
+    return true
   }
 }
