@@ -241,6 +241,30 @@ it.for([
   expect(await readStored()).toEqual(row.stored)
 })
 
+it.for(engine === 'mysql' ? ['/* ? */', '-- ?\n', '#?\n'] : ['/* /* ? */ ? */', '--?\n'])(
+  'a rerun without its events is stopped if each statement has a different comment such as %j',
+  async (style) => {
+    const comment = () => style.replaceAll('?', `it's a conflict, ${crypto.randomUUID()}`)
+    const statements =
+      engine === 'mysql'
+        ? [SAVE, 'SELECT LAST_INSERT_ID()']
+        : [`${SAVE} RETURNING id AS n`, "SELECT nextval('carts_id_seq')"]
+    const callback: Program['callback'] = async ({ tx, cart }) => {
+      await sendAll(
+        tx,
+        statements.map((sql) => `${comment()}${sql} ${comment()}`),
+      )
+      await outbox.write(tx, cart.pullEvents())
+    }
+
+    // The commit is the fourth call.
+    await expect(toService({ callback })(connect([4]))).rejects.toMatchObject({ sqlState: '40001' })
+
+    expect(await readStored()).toEqual(NOTHING)
+    expect(warnings).toEqual([STOPPED])
+  },
+)
+
 it("a stopped third run throws the first run's own error", async () => {
   const errors = [new Error('first'), new Error('second')]
   const service = toService({ callback: (context) => pullEvents(context).catch(() => Promise.reject(errors.shift()!)) })

@@ -1,11 +1,15 @@
 // Detects a rerun of a transaction callback that has lost its events. ADR 5 explains the rule.
 import { isLibraryStatement, startRunLog, type RunLog } from '../../core/model/run-log.js'
 import type { SqlResult, SqlRow, SqlStatement } from '../../core/ports/index.js'
+import { readSql, type Dialect, type Reading } from './sql-code.js'
 import { isInsert, returnsOnlyGeneratedValues } from './statement-kind.js'
 
 const TIMESTAMP = /^\d{4}-\d\d-\d\d [\d:.+-]+$/
 const FNV_OFFSET = 0x81_1c_9d_c5
 const FNV_PRIME = 0x01_00_01_93
+
+/** The engine might not be known until the run writes an event, so keep a checksum for each reading of the SQL. */
+type Checksums = Readonly<Record<Dialect, number>>
 
 const runs = new WeakMap<object, CallbackRun>()
 
@@ -21,9 +25,9 @@ export class CallbackRun {
 
   readonly #log: RunLog
   readonly #earlierRuns: readonly CallbackRun[]
-  readonly #results: number[] = []
+  readonly #results: Checksums[] = []
   /** The SQL of the statements that changed rows. */
-  readonly #changes: number[] = []
+  readonly #changes: Checksums[] = []
 
   constructor(tx: object, earlierRuns: readonly CallbackRun[]) {
     this.#log = startRunLog(tx)
@@ -36,20 +40,30 @@ export class CallbackRun {
       return
     }
 
-    this.#results.push(computeResultChecksum(statement, result))
+    const postgres = readSql(statement.sql, 'postgres')
+    const mysql = readSql(statement.sql, 'mysql')
+    this.#results.push({
+      postgres: computeResultChecksum(postgres, statement, result),
+      mysql: computeResultChecksum(mysql, statement, result),
+    })
     if (result.updatedRows > 0) {
-      this.#changes.push(addToChecksum(FNV_OFFSET, statement.sql))
+      this.#changes.push({
+        postgres: addToChecksum(FNV_OFFSET, postgres.text),
+        mysql: addToChecksum(FNV_OFFSET, mysql.text),
+      })
     }
   }
 
   /** Returns an earlier run that tried to write more events although the database gave it the same results. */
-  findRunWithLostEvents(): CallbackRun | undefined {
-    return this.#listRunsWithMoreEvents().find((run) => startsWith(this.#results, run.#results))
+  findRunWithLostEvents(dialect: Dialect): CallbackRun | undefined {
+    return this.#listRunsWithMoreEvents().find((run) => startsWith(this.#results, run.#results, dialect))
   }
 
   /** Returns whether this run repeated an earlier run's changes without any of its events. */
-  mightHaveLostEvents(): boolean {
-    const repeatsChanges = this.#listRunsWithMoreEvents().some((run) => startsWith(this.#changes, run.#changes))
+  mightHaveLostEvents(dialect: Dialect): boolean {
+    const repeatsChanges = this.#listRunsWithMoreEvents().some((run) =>
+      startsWith(this.#changes, run.#changes, dialect),
+    )
     return repeatsChanges && this.#log.eventCount === 0
   }
 
@@ -61,17 +75,21 @@ export class CallbackRun {
   }
 }
 
-const startsWith = (checksums: readonly number[], prefix: readonly number[]): boolean =>
-  prefix.every((checksum, index) => checksum === checksums[index])
+const startsWith = (checksums: readonly Checksums[], prefix: readonly Checksums[], dialect: Dialect): boolean =>
+  prefix.every((checksum, index) => checksum[dialect] === checksums[index]?.[dialect])
 
-function computeResultChecksum({ sql, parameters }: SqlStatement, { rows, updatedRows }: SqlResult): number {
-  let checksum = addToChecksum(FNV_OFFSET, `${updatedRows} ${rows.length} ${sql}`)
-  if (rows.length === 0 || returnsOnlyGeneratedValues(sql)) {
+function computeResultChecksum(
+  reading: Reading,
+  { parameters }: SqlStatement,
+  { rows, updatedRows }: SqlResult,
+): number {
+  let checksum = addToChecksum(FNV_OFFSET, `${updatedRows} ${rows.length} ${reading.text}`)
+  if (rows.length === 0 || returnsOnlyGeneratedValues(reading)) {
     return checksum
   }
 
   const sentValues = new Set<unknown>(Object.values(parameters ?? {}))
-  const generatesId = isInsert(sql)
+  const generatesId = isInsert(reading)
   for (const row of rows) {
     const values = updatedRows > 0 ? maskGeneratedValues(row, sentValues, generatesId) : Object.values(row)
     checksum = values.reduce(addToChecksum, checksum)

@@ -63,7 +63,7 @@ export class EarlyEndTracker {
   noteConfirmedCommit(): void {
     this.#end = 'on-any-engine'
     this.#wasLastCallCommit = true
-    this.#restarts.noteStatement('COMMIT', 'commit')
+    this.#restarts.noteStatement('COMMIT', 'commit', undefined)
   }
 
   /** Returns whether the transaction ended early in a way that might have committed work. */
@@ -81,7 +81,8 @@ export class EarlyEndTracker {
   }
 
   #noteStatement(sql: string, control: TransactionControl | undefined): void {
-    this.#restarts.noteStatement(sql, control)
+    const dialect = this.#connection.findDialect()
+    this.#restarts.noteStatement(sql, control, dialect)
 
     // Before any work, MySQL's BEGIN has nothing to commit and starts an equivalent transaction.
     const commitsOnMysql = control === 'mysql-commit' || (control === 'begin' && this.#mightHaveWork)
@@ -92,7 +93,7 @@ export class EarlyEndTracker {
     }
     this.#wasLastCallCommit = control === 'commit'
     const isWork = control === undefined || control === 'mysql-commit'
-    this.#mightHaveWork ||= isWork && !affectsOnlySession(sql)
+    this.#mightHaveWork ||= isWork && !affectsOnlySession(sql, dialect)
 
     // Restarting an empty transaction, for example to change its isolation level, leaves nothing to apply twice.
     if (!this.#mightHaveWork && !this.isShared) {
@@ -103,7 +104,7 @@ export class EarlyEndTracker {
     }
 
     // Don't query the version just for a warning. It's known once the client has written an event or an inbox record.
-    if (this.#end === 'on-any-engine' || (this.#end === 'only-on-mysql' && this.#connection.isKnownToBeMysql())) {
+    if (this.#end === 'on-any-engine' || (this.#end === 'only-on-mysql' && dialect === 'mysql')) {
       this.#connection.onProblem?.('early-end')
     }
   }

@@ -1,3 +1,4 @@
+import { mightContain, type Dialect } from './sql-code.js'
 import { affectsOnlySession, isChained, mightCommitInParts, type TransactionControl } from './statement-kind.js'
 
 /** The engines on which a transaction's statements had an effect, such as ending it. */
@@ -16,8 +17,8 @@ export class RestartTracker {
     return this.#transaction === 'ended' ? 'on-any-engine' : this.#commit
   }
 
-  noteStatement(sql: string, control: TransactionControl | undefined): void {
-    const commit = this.#predictCommit(sql, control)
+  noteStatement(sql: string, control: TransactionControl | undefined, dialect: Dialect | undefined): void {
+    const commit = this.#predictCommit(sql, control, dialect)
     if (commit === 'on-any-engine' || this.#commit === 'none') {
       this.#commit = commit
     }
@@ -26,15 +27,15 @@ export class RestartTracker {
       this.#transaction = isChained(sql) ? 'empty' : 'ended'
     } else if (control === 'begin' && this.#transaction === 'ended') {
       this.#transaction = 'empty'
-    } else if (control !== 'begin' && !affectsOnlySession(sql)) {
+    } else if (control !== 'begin' && !affectsOnlySession(sql, dialect)) {
       this.#transaction = 'has-work'
     }
   }
 
   /** Returns the engines on which a statement might commit work. */
-  #predictCommit(sql: string, control: TransactionControl | undefined): AffectedEngines {
+  #predictCommit(sql: string, control: TransactionControl | undefined, dialect: Dialect | undefined): AffectedEngines {
     // On MySQL, enabling autocommit can commit both earlier and later statements.
-    if (/autocommit/i.test(sql)) {
+    if (mightContain(sql, /autocommit/i, dialect)) {
       return 'on-any-engine'
     }
 
@@ -42,12 +43,12 @@ export class RestartTracker {
     if (control === 'commit' || control === 'rollback') {
       return hasWork && control === 'commit' ? 'on-any-engine' : 'none'
     }
-    if (control === 'begin' || affectsOnlySession(sql)) {
+    if (control === 'begin' || affectsOnlySession(sql, dialect)) {
       return hasWork && control === 'begin' ? 'only-on-mysql' : 'none'
     }
 
     // Work between two transactions is autocommitted, and a procedure can hide a commit.
-    if (this.#transaction === 'ended' || mightCommitInParts(sql)) {
+    if (this.#transaction === 'ended' || mightCommitInParts(sql, dialect)) {
       return 'on-any-engine'
     }
     return control === 'mysql-commit' ? 'only-on-mysql' : 'none'

@@ -1,8 +1,6 @@
-/** Matches strings, quoted names and comments, where colons and semicolons have no special meaning. */
-const QUOTED_OR_COMMENT =
-  /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?<comment>--[^\n]*|#[^\n]*|\/\*[^]*?\*\/)/
+import { QUOTED_OR_COMMENT, tokenizeMysql } from '../shared/mysql-tokens.js'
+
 const PARAMETER = new RegExp(`${QUOTED_OR_COMMENT.source}|:(?<name>\\w+)`, 'g')
-const TOKEN = new RegExp(`${QUOTED_OR_COMMENT.source}|\\w+|\\S`, 'g')
 
 /** Splits a statement at its named parameters. `pieces` and `names` alternate, as in a template literal. */
 export function parseSqlText(sql: string): { readonly pieces: readonly string[]; readonly names: readonly string[] } {
@@ -25,8 +23,7 @@ export function parseSqlText(sql: string): { readonly pieces: readonly string[];
 }
 
 export function endsWithSemicolon(sql: string): boolean {
-  const lastToken = [...sql.matchAll(TOKEN)].findLast(({ groups }) => groups?.['comment'] === undefined)
-  return lastToken?.[0] === ';'
+  return tokenizeMysql(sql).at(-1) === ';'
 }
 
 /** Returns a literal that means the same with and without NO_BACKSLASH_ESCAPES. */

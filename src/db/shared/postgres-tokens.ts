@@ -4,12 +4,14 @@
  * inside one doesn't start a string.
  */
 const TOKEN =
-  /(?<skip>[eE]'(?:[^'\\]|\\[^]|'')*'|'[^']*'|(?:"[^"]*")+|::|[A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*)|(?<comment>--[^\n]*|\/\*)|(?<space>\s+)|(?<dollar>\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$)|:(?<name>[A-Za-z_]\w*|\d+)|(?<stray>\$\d+)|[^]/gy
+  /(?<skip>[eE]'(?:[^'\\]|\\[^]|'')*'|'[^']*'|(?:"[^"]*")+|::|[A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*)|(?<comment>--[^\n\r]*|\/\*)|(?<space>\s+)|(?<dollar>\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$)|:(?<name>[A-Za-z_]\w*|\d+)|(?<stray>\$\d+)|[^]/gy
 
 export interface Token {
   /** For a dollar-quoted string, this is only the opening delimiter. */
   readonly text: string
   readonly start: number
+  /** The position after the token, or after the closing delimiter of a dollar-quoted string. */
+  readonly end: number
   /** The name, if the token has the form of a parameter. */
   readonly name: string | undefined
   /** Whether the token is a positional placeholder, such as `$1`. */
@@ -30,7 +32,13 @@ export function tokenizePostgres(sql: string): Token[] {
       TOKEN.lastIndex = skipPast(sql, dollar, TOKEN.lastIndex)
     }
     if (comment === undefined && space === undefined) {
-      tokens.push({ text: match[0], start: match.index, name, isPlaceholder: stray !== undefined })
+      tokens.push({
+        text: match[0],
+        start: match.index,
+        end: TOKEN.lastIndex,
+        name,
+        isPlaceholder: stray !== undefined,
+      })
     }
   }
 

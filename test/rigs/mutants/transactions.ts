@@ -2,12 +2,16 @@ import type { Killer, Mutant } from './mutant.js'
 
 const PROOFS = 'src/db/data-api/proofs.ts'
 const TRANSACTION = 'src/db/data-api/transaction.ts'
+const SQL_CODE = 'src/db/data-api/sql-code.ts'
+const REQUEST_SIZE = 'src/client/writer/request-size.ts'
 const PLANS: readonly Killer[] = [
   { file: 'test/db/library.test.ts', test: "random transactions satisfy the writer's", engine: 'mysql' },
 ]
 const example = (test: string): readonly Killer[] => [
   { file: 'test/db/library-examples.test.ts', test, engine: 'mysql' },
 ]
+const comments = (test: string): readonly Killer[] => [{ file: 'test/unit/db/sql-comments.test.ts', test }]
+const oversized = (test: string): readonly Killer[] => [{ file: 'test/db/oversized-writes.test.ts', test }]
 
 /** Mutants for how library transactions handle savepoints, deadlocks and second clients. */
 export const mutantsOfTransactions: readonly Mutant[] = [
@@ -15,9 +19,81 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     name: 'stop-a-rerun-with-other-results',
     breaks: 'a correct rerun fails after another transaction did its work',
     file: 'src/db/data-api/callback-run.ts',
-    find: 'startsWith(this.#results, run.#results)',
+    find: 'startsWith(this.#results, run.#results, dialect)',
     replace: 'true',
     killers: [{ file: 'test/db/reruns.test.ts', test: 'a rerun commits if it' }],
+  },
+  {
+    name: 'compare-comments-between-runs',
+    breaks: 'a trace comment lets a rerun commit without its events',
+    file: SQL_CODE,
+    find: "text: tokens.join(' ')",
+    replace: 'text: sql',
+    killers: comments('regardless of its comments'),
+  },
+  {
+    name: 'find-keywords-in-strings',
+    breaks: 'the word "conflict" in a string lets a rerun commit without its events',
+    file: SQL_CODE,
+    find: "code: codeTokens.join(' ')",
+    replace: "code: tokens.join(' ')",
+    killers: comments('is stopped despite its strings'),
+  },
+  {
+    name: 'ignore-strings-between-runs',
+    breaks: 'a correct rerun is stopped although its statements contain different values',
+    file: SQL_CODE,
+    find: "text: tokens.join(' ')",
+    replace: "text: codeTokens.join(' ')",
+    killers: comments('is allowed if the runs send different values'),
+  },
+  {
+    name: 'compare-mysql-runs-as-postgres',
+    breaks: 'a # comment lets a rerun commit without its events',
+    file: TRANSACTION,
+    find: "connection.findDialect() ?? 'postgres'",
+    replace: "'postgres'",
+    killers: [{ file: 'test/db/reruns.test.ts', test: 'each statement has a different comment', engine: 'mysql' }],
+  },
+  {
+    name: 'find-keywords-in-comments',
+    breaks: 'the word "autocommit" in a comment prevents a rerun',
+    file: SQL_CODE,
+    find: ' && listReadings(sql, dialect).some(({ code }) => pattern.test(code))',
+    replace: '',
+    killers: comments("comments don't change the effect of"),
+  },
+  {
+    name: 'start-a-mysql-comment-at-any-two-dashes',
+    breaks: 'quantity--2 hides the parameters on the rest of its line',
+    file: 'src/db/shared/mysql-tokens.ts',
+    find: String.raw`(?![!-~\u0080-\uffff])`,
+    replace: '',
+    killers: comments('with the parameters'),
+  },
+  {
+    name: 'reject-an-oversized-write-early',
+    breaks: 'an oversized write that only has a catch handler commits without its events',
+    file: REQUEST_SIZE,
+    find: '      return false',
+    replace: "      throw new Error('too large')",
+    killers: oversized('that returns before the finished request is checked'),
+  },
+  {
+    name: 'drop-the-row-that-crosses-the-limit',
+    breaks: 'an oversized write stores only its first events',
+    file: REQUEST_SIZE,
+    find: 'headers.length\n    return true',
+    replace: 'headers.length\n    return minBytes <= MAX_PARAMETER_BYTES',
+    killers: oversized('keeps no events after the first one'),
+  },
+  {
+    name: 'count-only-the-kept-rows',
+    breaks: 'a rerun commits with fewer events than an oversized write had',
+    file: 'src/client/writer/outbox.ts',
+    find: 'logEvents(tx, eventCount)',
+    replace: 'logEvents(tx, rows.length)',
+    killers: oversized('fewer events than an oversized write had'),
   },
   {
     name: 'stop-a-rerun-that-finds-a-duplicate',

@@ -18,7 +18,7 @@ it.each([
   [['SELECT * FROM orders'], true],
 ])("after %j, whether MySQL's START TRANSACTION is an early end is %s", async (statements, isEarlyEnd) => {
   const onProblem = vi.fn()
-  const connection = { onProblem, isKnownToBeMysql: () => true, serverVersion: () => Promise.resolve('8.0.39') }
+  const connection = { onProblem, findDialect: () => 'mysql', serverVersion: () => Promise.resolve('8.0.39') }
   const tracker = new EarlyEndTracker(connection as never)
 
   for (const sql of [...statements, 'START TRANSACTION']) {
@@ -34,7 +34,10 @@ it.each([
   ['SET autocommit = 1', true],
   ['SET autocommit = IF(1, 1, 0)', true],
 ])('if %s precedes a restart on MySQL, whether it prevents a retry is %s', async (setting, preventsRetry) => {
-  const tracker = new EarlyEndTracker({ serverVersion: () => Promise.resolve('8.0.39') } as never)
+  const tracker = new EarlyEndTracker({
+    findDialect: () => undefined,
+    serverVersion: () => Promise.resolve('8.0.39'),
+  } as never)
 
   for (const sql of ['UPDATE stock SET reserved = 1', setting, 'ROLLBACK', 'BEGIN']) {
     await tracker.noteSuccess(sql, false)
@@ -44,7 +47,10 @@ it.each([
 })
 
 it('prevents a retry if autocommit is enabled after a restart on MySQL', async () => {
-  const tracker = new EarlyEndTracker({ serverVersion: () => Promise.resolve('8.0.39') } as never)
+  const tracker = new EarlyEndTracker({
+    findDialect: () => undefined,
+    serverVersion: () => Promise.resolve('8.0.39'),
+  } as never)
 
   for (const sql of ['SELECT 1', 'ROLLBACK', 'BEGIN', 'SET autocommit = 1', 'UPDATE stock SET reserved = 1']) {
     await tracker.noteSuccess(sql, false)
