@@ -181,11 +181,6 @@ describe('createRdsDataClient() while the cluster resumes', () => {
     expect(waitedMs()).toBeLessThanOrEqual(60_000)
   })
 
-  test.each(['ThrottlingException', 'InternalServerErrorException'])('does not retry a call after %s', async (name) => {
-    injectError(name, 1)
-    await expect(createService(dataApi.createRdsDataClient()).db.transaction(write)).rejects.toMatchObject({ name })
-  })
-
   test('stops waiting at the defaultDeadlineMs passed to createDataApiDatabase()', async () => {
     injectError('DatabaseResumingException', 100)
     const database = dataApi.createDataApiDatabase({

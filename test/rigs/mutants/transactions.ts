@@ -4,6 +4,7 @@ const PROOFS = 'src/db/data-api/proofs.ts'
 const TRANSACTION = 'src/db/data-api/transaction.ts'
 const SQL_CODE = 'src/db/data-api/sql-code.ts'
 const REQUEST_SIZE = 'src/client/writer/request-size.ts'
+const PUBLIC_CLIENT = 'src/client/drivers/data-api-client.ts'
 const PLANS: readonly Killer[] = [
   { file: 'test/db/library.test.ts', test: "random transactions satisfy the writer's", engine: 'mysql' },
 ]
@@ -12,6 +13,7 @@ const example = (test: string): readonly Killer[] => [
 ]
 const comments = (test: string): readonly Killer[] => [{ file: 'test/unit/db/sql-comments.test.ts', test }]
 const oversized = (test: string): readonly Killer[] => [{ file: 'test/db/oversized-writes.test.ts', test }]
+const publicClient = (test: string): readonly Killer[] => [{ file: 'test/db/data-api-client.test.ts', test }]
 
 /** Mutants for how library transactions handle savepoints, deadlocks and second clients. */
 export const mutantsOfTransactions: readonly Mutant[] = [
@@ -94,6 +96,38 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     find: 'logEvents(tx, eventCount)',
     replace: 'logEvents(tx, rows.length)',
     killers: oversized('fewer events than an oversized write had'),
+  },
+  {
+    name: 'resend-a-call-that-might-have-run',
+    breaks: 'createRdsDataClient() runs a statement twice if its response is lost',
+    file: PUBLIC_CLIENT,
+    find: 'isThrottled(error) ?',
+    replace: 'true ?',
+    killers: publicClient("isn't resent after"),
+  },
+  {
+    name: 'retry-throttling-until-the-deadline',
+    breaks: 'a throttled transaction holds its locks for a minute',
+    file: PUBLIC_CLIENT,
+    find: 'throttlingWaitsMs.shift()',
+    replace: 'throttlingWaitsMs[2]',
+    killers: publicClient('fails after three retries'),
+  },
+  {
+    name: 'retry-our-own-calls-twice',
+    breaks: "createDataApiDatabase's calls outlast their deadline",
+    file: PUBLIC_CLIENT,
+    find: 'call.input[OWN_CALL] === true',
+    replace: 'false',
+    killers: publicClient('adds no retries'),
+  },
+  {
+    name: 'resend-a-reused-command',
+    breaks: "a throttled prepared query runs with another call's values",
+    file: PUBLIC_CLIENT,
+    find: '{ ...call, input: { ...call.input } }',
+    replace: 'call',
+    killers: publicClient('keeps its values'),
   },
   {
     name: 'stop-a-rerun-that-finds-a-duplicate',

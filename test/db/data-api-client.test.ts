@@ -1,0 +1,109 @@
+// The public createRdsDataClient() retries the calls that didn't run, and no others.
+import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { createDataApiDatabase, createRdsDataClient } from '../../src/client/drivers/data-api.js'
+import { systemClock, systemRandom } from '../../src/db/shared/system-clock.js'
+import { PlanDatabase } from '../support/library/database.js'
+
+const { api, sdk, target } = await PlanDatabase.start()
+const client = createRdsDataClient(api.clientConfig)
+afterAll(() => client.destroy())
+
+const INSERT = 'INSERT INTO ballast VALUES (1)'
+const THROTTLING = { kind: 'error', name: 'ThrottlingException', message: 'Rate exceeded' } as const
+const NO_RESOURCES = { ...THROTTLING, message: 'The request was throttled because of insufficient resources.' }
+let waitsMs: number[] = []
+
+const countRows = async () => (await sdk.executeStatement({ ...target, sql: 'SELECT n FROM ballast' })).records?.length
+
+async function begin() {
+  const { transactionId } = await sdk.beginTransaction(target)
+  onTestFinished(async () => void (await sdk.rollbackTransaction({ ...target, transactionId }).catch(() => undefined)))
+  return transactionId
+}
+
+beforeEach(async () => {
+  await sdk.executeStatement({ ...target, sql: 'DELETE FROM ballast' })
+  waitsMs = []
+  const sleep = vi.spyOn(systemClock, 'sleep').mockImplementation((ms) => Promise.resolve(void waitsMs.push(ms)))
+  onTestFinished(() => sleep.mockRestore())
+})
+
+describe.each([
+  ['outside a transaction', () => Promise.resolve(undefined)],
+  ['in a transaction', begin],
+])('a statement %s', (_, startTransaction) => {
+  it.for([THROTTLING, NO_RESOURCES, { kind: 'error', name: 'Unlisted', status: 429 } as const])(
+    'runs once if it is throttled three times with %j',
+    async (fault) => {
+      const transactionId = await startTransaction()
+      api.inject({ times: 3, fault })
+
+      await client.send(new ExecuteStatementCommand({ ...target, transactionId, sql: INSERT }))
+
+      if (transactionId !== undefined) {
+        await sdk.commitTransaction({ ...target, transactionId })
+      }
+      expect(await countRows()).toBe(1)
+    },
+  )
+
+  it('fails after three retries with growing, jittered waits', async () => {
+    const transactionId = await startTransaction()
+    const random = vi.spyOn(systemRandom, 'next').mockReturnValue(0.6)
+    onTestFinished(() => random.mockRestore())
+    api.inject({ times: 4, fault: THROTTLING })
+
+    const result = client.send(new ExecuteStatementCommand({ ...target, transactionId, sql: INSERT }))
+
+    await expect(result).rejects.toMatchObject({ name: 'ThrottlingException' })
+    // The jitter adds 60% to 125, 250 and 500 ms.
+    expect(waitsMs).toEqual([200, 400, 800])
+  })
+
+  it.for([
+    { kind: 'drop-reply' },
+    { kind: 'reset' },
+    { kind: 'error', name: 'InternalServerErrorException', status: 500 },
+    { kind: 'error', name: 'ServiceUnavailableError', status: 503 },
+    { kind: 'error', name: 'StatementTimeoutException' },
+    { kind: 'error', name: 'DatabaseErrorException', message: 'ThrottlingException: Rate exceeded; SQLState: P0001' },
+  ] as const)("isn't resent after %j", async (fault) => {
+    const transactionId = await startTransaction()
+    api.requests.length = 0
+    api.inject({ fault })
+
+    const result = client.send(new ExecuteStatementCommand({ ...target, transactionId, sql: INSERT }))
+
+    await expect(result).rejects.toBeInstanceOf(Error)
+    expect(api.requests).toHaveLength(1)
+  })
+
+  it('keeps its values if its command is reused before the retry', async () => {
+    const command = new ExecuteStatementCommand({
+      ...target,
+      transactionId: await startTransaction(),
+      sql: 'SELECT :name',
+      parameters: [{ name: 'name', value: { stringValue: 'first' } }],
+    })
+    api.inject({ fault: THROTTLING })
+
+    const result = client.send(command)
+    command.input.parameters = [{ name: 'name', value: { stringValue: 'second' } }]
+
+    expect((await result).records).toEqual([[{ stringValue: 'first' }]])
+  })
+})
+
+it('the client adds no retries to those of createDataApiDatabase', async () => {
+  // The database's timeouts need a clock that really sleeps.
+  vi.mocked(systemClock).sleep.mockRestore()
+  const send = vi.spyOn(client, 'send')
+  onTestFinished(() => send.mockRestore())
+  const database = createDataApiDatabase({ ...target, client })
+  api.inject({ fault: THROTTLING })
+
+  await database.execute({ sql: INSERT, repeatable: false })
+
+  expect(send).toHaveBeenCalledTimes(2)
+})
