@@ -363,6 +363,25 @@ describe('Data API error messages', () => {
     expect(error).toMatchObject({ kind: 'permanent', sqlState, errorNumber })
   })
 
+  test.each(['s3cret', "s3cret'' at line 1", 's3cret\ns3cret', 'Communications link failure', 'response size'])(
+    "MySQL's syntax error omits the value %j and stays permanent",
+    (value) => {
+      const message = `Check the right syntax to use near ') AND a = '${value}'' at line 1; Error code: 1064; SQLState: 42000`
+
+      const { error } = classifyFailure(createError('DatabaseErrorException', message), target)
+
+      expect(error.message).toBe('DatabaseErrorException 42000: Check the right syntax to use')
+      expect(error).toMatchObject({ kind: 'permanent', errorNumber: 1064 })
+    },
+  )
+
+  test.each([
+    ["No stock near 'Berlin'", '45000'],
+    ['syntax error at or near "SELEKT"', '42601'],
+  ])('the message %j is kept whole', (text, sqlState) => {
+    expect(formatMessage(createError('DatabaseErrorException', `${text}; SQLState: ${sqlState}`))).toContain(text)
+  })
+
   test('the error for an unparsable response omits the response body', () => {
     expect(formatMessage(createError('SyntaxError', `Unexpected token '<', "s3cret" is not valid JSON`, 502))).toBe(
       'UnreadableAnswer: HTTP 502 without a readable body',
