@@ -18,7 +18,9 @@ const countRows = async () => (await sdk.executeStatement({ ...target, sql: 'SEL
 
 async function begin() {
   const { transactionId } = await sdk.beginTransaction(target)
-  onTestFinished(async () => void (await sdk.rollbackTransaction({ ...target, transactionId }).catch(() => undefined)))
+  onTestFinished(async () => {
+    await sdk.rollbackTransaction({ ...target, transactionId }).catch(() => undefined)
+  })
   return transactionId
 }
 
@@ -95,13 +97,9 @@ describe.each([
   })
 })
 
-it('the client adds no retries to those of createDataApiDatabase', async () => {
-  // The database's timeouts need a clock that really sleeps.
-  vi.mocked(systemClock).sleep.mockRestore()
-  const send = vi.spyOn(client, 'send')
-  onTestFinished(() => send.mockRestore())
-  const database = createDataApiDatabase({ ...target, client })
-  api.inject({ fault: THROTTLING })
+it('adds no retries to those of createDataApiDatabase, which uses its own clock', async () => {
+  const database = createDataApiDatabase({ ...target, client, clock: createFastClock() })
+  api.inject({ times: 2, fault: THROTTLING })
 
   await database.execute({ sql: INSERT, repeatable: false })
 
