@@ -97,9 +97,13 @@ describe.each([
   })
 })
 
-it('adds no retries to those of createDataApiDatabase, which uses its own clock', async () => {
-  const database = createDataApiDatabase({ ...target, client, clock: createFastClock() })
-  api.inject({ times: 2, fault: THROTTLING })
+it('the client adds no retries to those of createDataApiDatabase', async () => {
+  // The database's timeouts need a clock that really sleeps.
+  vi.mocked(systemClock).sleep.mockRestore()
+  const send = vi.spyOn(client, 'send')
+  onTestFinished(() => send.mockRestore())
+  const database = createDataApiDatabase({ ...target, client })
+  api.inject({ fault: THROTTLING })
 
   await database.execute({ sql: INSERT, repeatable: false })
 
