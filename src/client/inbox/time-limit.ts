@@ -17,7 +17,7 @@ export interface TimeLimit {
 
 const MAX_MARGIN_MS = 1_000
 /** The longest delay that `setTimeout` supports. Node.js fires timers with longer delays immediately. */
-const MAX_TIMER_MS = 2 ** 31 - 1
+export const MAX_TIMER_MS = 2 ** 31 - 1
 
 /** Caches the margin per invocation so that the last message in a batch has as much time to roll back as the first. */
 const margins = new WeakMap<LambdaContext, number>()

@@ -5,15 +5,22 @@ import { EntitySchema, MikroORM } from '@mikro-orm/postgresql'
 import { PrismaMariaDb } from '@prisma/adapter-mariadb'
 import { PrismaPg } from '@prisma/adapter-pg'
 import createKnex from 'knex'
-import { Kysely, sql as kyselySql } from 'kysely'
+import { Kysely, PostgresDialect, sql as kyselySql } from 'kysely'
 import { DataApiDialect } from 'kysely-data-api'
+import pg from 'pg'
 import { Sequelize } from 'sequelize'
 import { DataSource } from 'typeorm'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import * as onKysely from '../../../src/client/drivers/kysely.js'
 import { findLibraryPool } from '../../../src/client/drivers/pools.js'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import { createInbox } from '../../../src/client/drivers/sql.js'
+import {
+  createId,
+  describeQueryTimeout,
+  insertOrder,
+  QUERY_TIMEOUT_MS,
+} from '../../db/contracts/query-timeout-contract.js'
 import { describeTimeout, invocation, sessionRunning } from '../../db/contracts/timeout-contract.js'
 import { startConsumerDatabase } from '../../support/database/consumer-database.js'
 import { PrismaClient as MysqlClient } from './generated/mysql/client.js'
@@ -180,3 +187,114 @@ for (const engine of ['postgres', 'mysql'] as const) {
     keepsSession: true,
   })
 }
+
+const server = await startConsumerDatabase('postgres')
+const consumer = 'stock'
+const timeout = { query_timeout: QUERY_TIMEOUT_MS }
+const settings = { ...server.login, ...timeout, max: 1 }
+const transactionOptions = { timeout: 60_000, maxWait: 60_000 }
+
+const createPrisma = (poolOrSettings: pg.Pool | pg.PoolConfig) =>
+  new PrismaClient({ adapter: new PrismaPg(poolOrSettings, { disposeExternalPool: true }), transactionOptions })
+
+const prismaSetups: Record<string, (connect: typeof createPrisma) => Promise<PrismaClient>> = {
+  Prisma: (connect) => Promise.resolve(connect(settings)),
+  'An extended Prisma client': (connect) => Promise.resolve(connect(settings).$extends({}) as unknown as PrismaClient),
+  'Prisma on a pool that is already connected': async (connect) => {
+    const prisma = connect(new pg.Pool(settings))
+    await prisma.$queryRaw`SELECT 1`
+    return prisma
+  },
+}
+for (const [name, setUp] of Object.entries(prismaSetups)) {
+  describeQueryTimeout(name, server, async () => {
+    const prisma = await setUp(createPrisma)
+    const inbox = onPrisma.createInbox({ consumer, database: prisma })
+    await prisma.$queryRaw`SELECT 1`
+    return {
+      inbox,
+      run: (tx, sql) => tx.$executeRawUnsafe(sql),
+      nest: (tx, step) => tx.$transaction(step),
+      end: () => prisma.$disconnect(),
+    }
+  })
+}
+
+test('Prisma warns about a query_timeout if it created its pool before the inbox', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  Reflect.deleteProperty(globalThis, Symbol.for('aurora-outbox-relay.query-timeout-warning'))
+  const prisma = createPrisma(settings)
+  onTestFinished(() => prisma.$disconnect())
+  await prisma.$connect()
+  const statement = insertOrder(createId())
+  const release = await server.hold(statement)
+
+  await onPrisma
+    .createInbox({ consumer, database: prisma })
+    .handle('hidden', (tx) => tx.$executeRawUnsafe(statement).catch(release))
+
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('statement_timeout'), 'QueryTimeoutWarning')
+})
+
+const createKnexWith = (connection: object) => createKnex({ client: 'pg', connection, pool: { min: 0, max: 1 } })
+
+describeQueryTimeout('Knex', server, () => {
+  const knex = createKnexWith({ ...server.login, ...timeout })
+  return {
+    inbox: createInbox({ consumer, database: knex }),
+    run: (trx, sql) => trx.raw(sql),
+    nest: (trx, step) => trx.transaction(step),
+    end: () => knex.destroy(),
+  }
+})
+
+test('Knex replaces a connection if it stops waiting for the rollback before the query_timeout', async () => {
+  const knex = createKnexWith({ ...server.login, query_timeout: 600_000 })
+  const statement = insertOrder(createId())
+  const release = await server.hold(statement)
+  onTestFinished(() => release().then(() => knex.destroy()))
+  const inbox = createInbox({ consumer, database: knex })
+
+  const failed = inbox.handle('slow', async (trx) => trx.raw(statement).options({ query_timeout: 100 }))
+
+  await expect(failed).rejects.toThrow('Query read timeout')
+  expect(await inbox.handle('next', () => Promise.resolve())).toMatchObject({ handled: true })
+})
+
+describeQueryTimeout('TypeORM', server, async () => {
+  const { login } = server
+  const source = new DataSource({ type: 'postgres', ...login, username: login.user, poolSize: 1, extra: timeout })
+  return {
+    inbox: createInbox({ consumer, database: await source.initialize() }),
+    run: (manager, sql) => manager.query(sql),
+    nest: (manager, step) => manager.transaction(step),
+    end: () => source.destroy(),
+  }
+})
+
+describeQueryTimeout('Sequelize', server, () => {
+  const { login } = server
+  const sequelize = new Sequelize({
+    dialect: 'postgres',
+    ...login,
+    username: login.user,
+    dialectOptions: timeout,
+    pool: { max: 1 },
+    logging: false,
+  })
+  return {
+    inbox: createInbox({ consumer, database: sequelize }),
+    run: (transaction, sql) => sequelize.query(sql, { transaction }),
+    end: () => sequelize.close(),
+  }
+})
+
+describeQueryTimeout('Kysely 0.27', server, () => {
+  const kysely = new Kysely<object>({ dialect: new PostgresDialect({ pool: new pg.Pool(settings) }) })
+  return {
+    inbox: onKysely.createInbox({ consumer, database: kysely }),
+    run: (trx, sql) => kyselySql.raw(sql).execute(trx),
+    end: () => kysely.destroy(),
+  }
+})

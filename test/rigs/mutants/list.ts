@@ -13,6 +13,7 @@ import { mutantsOfTheModel } from './model.js'
 import { mutantsOfMysqlFloors } from './mysql-floors.js'
 import { mutantsOfMysql } from './mysql.js'
 import { mutantsOfOperators } from './operators.js'
+import { mutantsOfQueryTimeouts } from './query-timeouts.js'
 import { mutantsOfRejections } from './rejections.js'
 import { mutantsOfRelays } from './relays.js'
 import { mutantsOfScaling } from './scaling.js'
@@ -59,6 +60,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfAdoption,
   ...mutantsOfConsumers,
   ...mutantsOfConsumerRetries,
+  ...mutantsOfQueryTimeouts,
   ...mutantsOfTheDoorbell,
   ...mutantsOfTheConsole,
   ...mutantsOfTheTakeover,
