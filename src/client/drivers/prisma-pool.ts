@@ -11,8 +11,9 @@ interface EngineConfig {
 }
 
 interface PgAdapter {
+  readonly provider: string
   readonly adapterName: string
-  readonly config: { readonly query_timeout?: number; readonly statement_timeout?: number }
+  readonly config?: { readonly query_timeout?: number; readonly statement_timeout?: number }
   readonly externalPool?: PgPool | null
   connect(...args: unknown[]): Promise<{ underlyingDriver?(): PgPool }>
 }
@@ -40,7 +41,7 @@ export function watchPrismaPoolIfCreated(database: unknown): void {
 export function watchPrismaPool(client: unknown): void {
   try {
     const { adapter, logEmitter } = (client as { readonly _engineConfig: EngineConfig })._engineConfig
-    if (adapter?.adapterName !== '@prisma/adapter-pg' || watchedAdapters.has(adapter)) {
+    if (adapter?.provider !== 'postgres' || watchedAdapters.has(adapter)) {
       return
     }
 
@@ -62,21 +63,23 @@ function watchPool(pool: PgPool): void {
   pool.on('connect', watchRollbacks)
 }
 
-/** Warns about timeouts until the adapter creates a pool, which never happens if Prisma is already connected. */
+/** Warns about timeouts until the pg adapter creates a pool, which never happens if Prisma is already connected. */
 function watchNextPool(adapter: PgAdapter, logEmitter: EngineConfig['logEmitter']): void {
   let isWatching = false
-  const connect = adapter.connect.bind(adapter)
-  adapter.connect = async (...args) => {
-    const connected = await connect(...args)
-    const pool = connected.underlyingDriver?.()
-    if (typeof toFields(pool)['on'] === 'function') {
-      watchPool(pool as PgPool)
-      isWatching = true
+  if (adapter.adapterName === '@prisma/adapter-pg') {
+    const connect = adapter.connect.bind(adapter)
+    adapter.connect = async (...args) => {
+      const connected = await connect(...args)
+      const pool = connected.underlyingDriver?.()
+      if (typeof toFields(pool)['on'] === 'function') {
+        watchPool(pool as PgPool)
+        isWatching = true
+      }
+      return connected
     }
-    return connected
   }
 
-  const { query_timeout: queryTimeoutMs = 0, statement_timeout: statementTimeoutMs = 0 } = adapter.config
+  const { query_timeout: queryTimeoutMs = 0, statement_timeout: statementTimeoutMs = 0 } = adapter.config ?? {}
   const isCanceledInTime = statementTimeoutMs > 0 && statementTimeoutMs <= queryTimeoutMs
   // Listen to the log because a handler might catch the timeout of a nested transaction.
   logEmitter.on('error', ({ message }) => {

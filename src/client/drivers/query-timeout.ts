@@ -26,6 +26,9 @@ interface Watch {
 /** The state is stored on the client because a tracing proxy can give the same client a new identity on every read. */
 const WATCH = Symbol.for('aurora-outbox-relay.rollback-watch')
 
+/** Stands for the hidden client of a library that never reuses it after a failed rollback. */
+export const NEVER_REUSED = Symbol('never reused')
+
 const ENDING_KEYWORD = /^\s*(?:\/\*.*?\*\/\s*|--[^\n]*\n\s*)?(rollback|commit|release)\b/is
 
 /**
@@ -44,7 +47,7 @@ export async function withRollbackWatch<Tx, Value>(
     return await begin(async (tx) => {
       try {
         const client = await findClient(tx)
-        isHidden = !isPgClient(client)
+        isHidden = client !== NEVER_REUSED && !isPgClient(client)
         stops.push(watchRollbacks(client))
       } catch {
         // A test double might reject access to members that it doesn't have.

@@ -8,6 +8,7 @@ import * as onDrizzle from '../../../src/client/drivers/drizzle.js'
 import * as onKysely from '../../../src/client/drivers/kysely.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
+import { withSavepointCheck } from '../../../src/client/drivers/mikro-orm-savepoints.js'
 import { closeIfRollingBack, watchRollbacks } from '../../../src/client/drivers/query-timeout.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { processWide } from '../../../src/core/model/process-wide.js'
@@ -208,6 +209,27 @@ describe('a single connection', () => {
   })
 })
 
+test('fails a MikroORM handler that continues after its rollback to a savepoint timed out', async () => {
+  const kysely = new Kysely<object>({ dialect: new PostgresDialect({ pool: createPool() }) })
+  const trx = await kysely.startTransaction().execute()
+  onTestFinished(() =>
+    trx
+      .rollback()
+      .execute()
+      .then(() => kysely.destroy()),
+  )
+  const { statement, release } = await block()
+
+  // Like MikroORM 7, this entity manager's transaction is a Kysely transaction.
+  const handled = withSavepointCheck({ getTransactionContext: () => trx }, async () => {
+    const step = await trx.savepoint('step').execute()
+    await Promise.allSettled([sql.raw(statement).execute(step)])
+    await step.rollbackToSavepoint('step').execute().catch(release)
+  })
+
+  await expect(handled).rejects.toThrow('Query read timeout')
+})
+
 function watchWarnings() {
   processWide('query-timeout-warning', () => ({ hasWarned: false })).hasWarned = false
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
@@ -241,6 +263,7 @@ describe("Prisma's pool", () => {
     const pool = createPool()
     onTestFinished(() => pool.end())
     const adapter = {
+      provider: 'postgres',
       adapterName: '@prisma/adapter-pg',
       config: settings,
       connect: () => Promise.resolve({ underlyingDriver: () => pool }),

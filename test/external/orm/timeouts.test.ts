@@ -20,6 +20,7 @@ import {
   describeQueryTimeout,
   insertOrder,
   QUERY_TIMEOUT_MS,
+  readOrders,
 } from '../../db/contracts/query-timeout-contract.js'
 import { describeTimeout, invocation, sessionRunning } from '../../db/contracts/timeout-contract.js'
 import { startConsumerDatabase } from '../../support/database/consumer-database.js'
@@ -297,4 +298,29 @@ describeQueryTimeout('Kysely 0.27', server, () => {
     run: (trx, sql) => kyselySql.raw(sql).execute(trx),
     end: () => kysely.destroy(),
   }
+})
+
+test('MikroORM never commits a step and its fallback if the query_timeout drops the rollback to a savepoint', async () => {
+  const orm = await MikroORM.init({
+    ...server.login,
+    dbName: server.login.database,
+    driverOptions: timeout,
+    entities: [
+      new EntitySchema<{ id: number }>({ name: 'Unused', properties: { id: { type: 'number', primary: true } } }),
+    ],
+    ensureDatabase: false,
+    logger: () => undefined,
+  })
+  onTestFinished(() => orm.close())
+  const stepId = createId()
+  const fallbackId = createId()
+  const release = await server.hold(insertOrder(stepId))
+
+  const handled = createInbox({ consumer, database: orm.em }).handle('savepoint', async (em) => {
+    await em.transactional((step) => step.execute(insertOrder(stepId))).catch(release)
+    await em.execute(insertOrder(fallbackId))
+  })
+
+  await expect(handled).rejects.toThrow('Query read timeout')
+  expect(await readOrders(server, [stepId, fallbackId])).toEqual([])
 })

@@ -67,7 +67,7 @@ export const mutantsOfQueryTimeouts: readonly Mutant[] = [
     name: 'stay-quiet-about-a-hidden-connection',
     breaks: 'nobody learns that a wrapper can commit a failed handler',
     file: QUERY_TIMEOUT,
-    find: 'isHidden = !isPgClient(client)',
+    find: 'isHidden = client !== NEVER_REUSED && !isPgClient(client)',
     replace: '',
     killers: [{ file: TESTS, test: 'warns about a timeout only if it cannot close the connection' }],
   },
@@ -86,6 +86,14 @@ export const mutantsOfQueryTimeouts: readonly Mutant[] = [
     find: 'findEndingKeyword(query.sql) !== undefined',
     replace: 'false',
     killers: [{ file: TESTS, test: 'never commits a step and its fallback' }],
+  },
+  {
+    name: 'ignore-mikro-orms-dropped-rollback',
+    breaks: 'MikroORM commits a failed step together with its fallback',
+    file: 'src/client/drivers/mikro-orm-savepoints.ts',
+    find: 'timeout = error as Error',
+    replace: '',
+    killers: [{ file: TESTS, test: 'fails a MikroORM handler that continues' }],
   },
   {
     name: 'miss-prismas-open-connections',
