@@ -68,12 +68,14 @@ function readRemainingTime(
 export const createHandlerTimeoutError = (): OutboxError =>
   new OutboxError(
     'HandlerTimedOut',
-    'the function ran out of time before the event was handled: increase its timeout or reduce the batch size. ' +
+    'the function ran out of time before the event was handled: check whether the handler is waiting for a database lock. ' +
+      'If the function needs more time, increase its timeout or reduce the batch size. ' +
       'If you increase the timeout, increase any retryFor and retryDelay by the same factor',
   )
 
 export const createDatabaseTimeoutError = (): OutboxError =>
   new OutboxError(
     'HandlerTimedOut',
-    'the function ran out of time while waiting for the database: check whether it is unavailable, resuming, overloaded or out of connections',
+    'the function ran out of time while waiting for the database: check whether a statement is waiting for a lock, ' +
+      'or the database is unavailable, resuming, overloaded or out of connections',
   )
