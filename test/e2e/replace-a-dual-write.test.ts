@@ -182,11 +182,16 @@ test("the sendMessage guide's service stores an order only with its event, and a
       assert.deepEqual(await count(51), { orders: 0, events: 0 })
     })
 
+    test('a throttled call is retried', async () => {
+      failOnce('ExecuteStatement', { kind: 'throttle' })
+      await placeOrder({ id: 52, sku: 'pen', quantity: 2 })
+      assert.deepEqual(await count(52), { orders: 1, events: 1 })
+    })
+
     test('the consumer skips a duplicate', async () => {
       process.env.OUTBOX_SECRET_ARN = await stack.createUser({ role: 'shop_stock', inbox: true })
       await query("CREATE TABLE stock AS SELECT 'pen' AS sku, 10 AS available; GRANT SELECT, UPDATE ON stock TO shop_stock")
       const { handler } = await import('./stock.js')
-      await placeOrder({ id: 52, sku: 'pen', quantity: 2 })
       await stack.invoke('relay')
       const batch = await stack.receive('shipping')
 
@@ -198,7 +203,7 @@ test("the sendMessage guide's service stores an order only with its event, and a
 
   const report = await runAsService(queueTest + moreTests, { 'orders.js': queueService, 'stock.js': consumer })
 
-  expect(report).toMatch(/^# pass 5\n# fail 0$/m)
+  expect(report).toMatch(/^# pass 6\n# fail 0$/m)
 })
 
 test("the putEvents guide's stack reuses the bus and configures both event sources without warnings", () => {
