@@ -1,6 +1,7 @@
 /** Two dashes start a comment only if no visible character follows them. `quantity--2` is a subtraction. */
 const COMMENT = /--(?![!-~\u0080-\uffff])[^\n]*|#[^\n]*|\/\*[^]*?\*\//
-const QUOTED = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`/
+/** Repeats a group per escape instead of per character, which would overflow the stack on a very long string. */
+const QUOTED = /'[^'\\]*(?:(?:\\[^]|'')[^'\\]*)*'|"[^"\\]*(?:(?:\\[^]|"")[^"\\]*)*"|`[^`]*`/
 
 /** Matches strings, quoted names and comments, where colons and semicolons have no special meaning. */
 export const QUOTED_OR_COMMENT = new RegExp(`${QUOTED.source}|(?<comment>${COMMENT.source})`)

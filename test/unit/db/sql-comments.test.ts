@@ -144,6 +144,10 @@ it.each([
   expect(kind.mightCommitInParts(sql, undefined)).toBe(expected)
 })
 
+it("a statement far over the Data API's size limit is classified so that the service can reject it", () => {
+  expect(kind.findTransactionControl(`SELECT '${'x'.repeat(9_000_000)}' /* comment */`)).toBeUndefined()
+})
+
 describe("MySQL's two dashes", () => {
   it.each([
     ['SELECT n--2, :a', ['a']],
