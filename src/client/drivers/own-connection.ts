@@ -48,6 +48,10 @@ export async function onOwnConnection<Tx, Value>(
         if (connection !== undefined) {
           failure = allowOnlyRollback(connection)
         }
+        // If the transaction has already ended, TypeORM releases the connection without sending a rollback.
+        if (connection?.getTransactionStatus?.() === 'I') {
+          failure?.end('close')
+        }
         throw error
       }
     })

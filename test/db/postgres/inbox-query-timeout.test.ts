@@ -230,6 +230,26 @@ test('fails a MikroORM handler that continues after its rollback to a savepoint 
   await expect(handled).rejects.toThrow('Query read timeout')
 })
 
+// For example, TypeORM rolls back the whole transaction if a SAVEPOINT times out.
+test('closes a connection before its library releases it if the transaction has already ended', async () => {
+  const pool = createPool()
+  onTestFinished(() => pool.end())
+  const client = await pool.connect()
+  const manager = { query: client.query.bind(client), queryRunner: { databaseConnection: client, transactionDepth: 1 } }
+  const transaction = async <Value>(work: (tx: onSql.AnyTransaction) => Promise<Value>) => {
+    await client.query('BEGIN')
+    return work(manager).finally(() => client.release())
+  }
+
+  const handled = onSql.createInbox({ consumer, database: { transaction } }).handle('ended', async (tx) => {
+    await tx.query('ROLLBACK', [])
+    throw new Error('the step failed')
+  })
+
+  await expect(handled).rejects.toThrow('the step failed')
+  await expect(pool.query('SELECT 1')).resolves.toMatchObject({ rowCount: 1 })
+})
+
 function watchWarnings() {
   processWide('query-timeout-warning', () => ({ hasWarned: false })).hasWarned = false
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)

@@ -274,6 +274,21 @@ describeQueryTimeout('TypeORM', server, async () => {
   }
 })
 
+test("TypeORM runs the redelivery after a nested transaction couldn't start", async () => {
+  const { login } = server
+  const source = await new DataSource({ type: 'postgres', ...login, username: login.user, poolSize: 1 }).initialize()
+  onTestFinished(() => source.destroy())
+  const inbox = createInbox({ consumer, database: source })
+
+  const failed = inbox.handle('nested-start', async (manager) => {
+    await Promise.allSettled([manager.query('SELECT 1 / 0')])
+    await manager.transaction(() => Promise.resolve())
+  })
+
+  await expect(failed).rejects.toThrow('current transaction is aborted')
+  expect(await inbox.handle('nested-start', () => Promise.resolve())).toMatchObject({ handled: true })
+})
+
 describeQueryTimeout('Sequelize', server, () => {
   const { login } = server
   const sequelize = new Sequelize({

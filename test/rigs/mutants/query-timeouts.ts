@@ -96,6 +96,14 @@ export const mutantsOfQueryTimeouts: readonly Mutant[] = [
     killers: [{ file: TESTS, test: 'fails a MikroORM handler that continues' }],
   },
   {
+    name: 'close-a-connection-after-its-release',
+    breaks: "the pool's next user gets a closed connection",
+    file: 'src/client/drivers/own-connection.ts',
+    find: "connection?.getTransactionStatus?.() === 'I'",
+    replace: 'false',
+    killers: [{ file: TESTS, test: 'closes a connection before its library releases it' }],
+  },
+  {
     name: 'miss-prismas-open-connections',
     breaks: 'connections that Prisma opened before the inbox are reused after a dropped rollback',
     file: PRISMA_POOL,
