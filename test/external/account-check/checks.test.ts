@@ -52,6 +52,8 @@ describe.concurrent('the account check on MiniStack', () => {
       Alarm: 'Failed',
       Rotation: 'Failed',
       Rollback: 'Failed',
+      // The routes stay swapped, so these events also reach the wrong queue.
+      Payloads: 'Failed',
     })
     expect(report).toContain('a notification: not within')
     expect(report).toContain('a secret for the second user: not within')
