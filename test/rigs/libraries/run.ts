@@ -9,14 +9,14 @@
 // The migrators don't require MySQL.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import semver from 'semver'
+import { CleanUp } from '../../../scripts/support/cleanup.js'
+import { runScript } from '../../../scripts/support/script.js'
 import { startLocalStack } from '../../../src/local/stack.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { installService, fetchNewestVersion } from './install.js'
@@ -51,16 +51,16 @@ if (unknown) {
   throw new Error(`${unknown[0]} is none of ${libraries.map(({ adapter }) => adapter).join(', ')}`)
 }
 
-const cleanups: (() => Promise<unknown>)[] = []
+const cleanUp = new CleanUp()
 const failures = [...differencesFromTable()]
 
 async function startDatabase(engine: EngineName): Promise<Database> {
   const stack = await startLocalStack({ port: 0, relays: 0, engine })
-  cleanups.push(() => stack.stop())
+  cleanUp.add(() => stack.stop())
 
   const url = stack.description.databaseUrl
   const pool = engine === 'mysql' ? mysql.createPool(url) : new pg.Pool({ connectionString: url })
-  cleanups.push(() => pool.end())
+  cleanUp.add(() => pool.end())
 
   const query = async (sql: string) =>
     (pool instanceof pg.Pool ? (await pool.query(sql)).rows : (await pool.query(sql))[0]) as readonly { n: unknown }[]
@@ -195,11 +195,9 @@ async function runMigrators(database: Database, cache: string): Promise<void> {
   }
 }
 
-try {
-  const cache = path.resolve(values.cache ?? (await mkdtemp(path.join(tmpdir(), 'outbox-libraries-'))))
-  if (values.cache === undefined) {
-    cleanups.push(() => rm(cache, { recursive: true, force: true }))
-  }
+await runScript('libraries', async (tools) => {
+  tools.atEnd(() => cleanUp.run())
+  const cache = path.resolve(values.cache ?? (await cleanUp.directory()))
 
   const postgres = await startDatabase('postgres')
   if (values.only !== 'migrators') {
@@ -208,12 +206,5 @@ try {
   if (values.only !== 'contract') {
     await runMigrators(postgres, cache)
   }
-} finally {
-  for (const cleanup of cleanups.reverse()) {
-    await cleanup()
-  }
-}
-for (const failure of failures) {
-  console.log(`FAILED ${failure}`)
-}
-process.exitCode = failures.length === 0 ? 0 : 1
+  return { lines: [], violations: failures }
+})
