@@ -33,6 +33,7 @@ export interface OtherObject {
 
 /** An empty `outbox` schema on a dedicated server. */
 export interface ScratchSchema {
+  readonly url: string
   /** Runs statements in one session, which has the settings of a migration. */
   readonly sql: Pick<PlainSql, 'query'>
   readonly read: { readonly [Part in keyof Snapshot]: () => Promise<Snapshot[Part]> }

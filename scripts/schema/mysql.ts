@@ -159,6 +159,7 @@ export async function openMysqlSchema(): Promise<ScratchSchema> {
   }
 
   return {
+    url: server.url('outbox'),
     sql: { query },
     read: {
       tables: async () => withoutNulls(await query(tablesSql)),

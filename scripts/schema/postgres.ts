@@ -105,6 +105,7 @@ export async function openPostgresSchema(): Promise<ScratchSchema> {
   }
 
   return {
+    url: server.url(),
     sql: { query },
     read: {
       tables: async () => withoutNulls(await query(tablesSql)),

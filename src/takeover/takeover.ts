@@ -108,14 +108,11 @@ export async function migrateInboxWithTakeover(
   const report = await migrateInbox(database, options)
   const inboxes = (await listFormat1(database, options)).filter(({ table }) => table === 'outbox_inbox')
   const inbox = pickByName(inboxes, options.schema)
-  if (inbox !== undefined) {
-    return { ...report, ...(await linkInbox({ ...options, database }, inbox)) }
-  }
-  return {
-    ...report,
-    takenOver: [],
-    warnings: inboxes.filter(({ state }) => state !== 'finished').map(describeSkippedTable),
-  }
+  const takeover =
+    inbox === undefined
+      ? { takenOver: [], warnings: inboxes.filter(({ state }) => state !== 'finished').map(describeSkippedTable) }
+      : await linkInbox({ ...options, database }, inbox)
+  return { ...report, ...takeover, warnings: [...(report.warnings ?? []), ...takeover.warnings] }
 }
 
 function describeSkippedTable({ schema, table }: Format1Table): string {

@@ -29,7 +29,8 @@ export type HealthResult = { readonly ok: boolean } & (
   | { readonly name: 'rights'; readonly user: string; readonly roles: readonly string[]; readonly grantSql: string }
   | { readonly name: 'clock'; readonly skewMs: number }
   | { readonly name: 'trigger'; readonly fix: string }
-  | { readonly name: 'orphans'; readonly events: number }
+  /** `events` is null if row-level security hides events from the user. */
+  | { readonly name: 'orphans'; readonly events: number | null }
   | { readonly name: 'vacuum'; readonly oldestTransactionSeconds: number; readonly deadRows: number }
   /** `events` is null if a MySQL outbox is missing this release's routine for counting and queuing lost events. */
   | { readonly name: 'lost'; readonly events: number | null; readonly repaired: number }
@@ -96,7 +97,7 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
 
   const { triggerOn, orphans, oldestTransactionSeconds, deadRows } = await readQueueHealth(database, schema)
   yield { name: 'trigger', ok: triggerOn, fix: reports.getFixes(schema).trigger }
-  yield { name: 'orphans', ok: orphans === 0, events: orphans }
+  yield { name: 'orphans', ok: orphans === null || orphans === 0, events: orphans }
   yield { name: 'vacuum', ok: oldestTransactionSeconds <= MAX_TRANSACTION_SECONDS, oldestTransactionSeconds, deadRows }
 
   if ((await detectEngineName(database)) === 'mysql' && (await isSchemaBehind(database, schema))) {

@@ -1,9 +1,18 @@
 import { SchemaError } from '../../core/model/errors.js'
 import type { OutboxMeta } from '../../core/ports/index.js'
-import { schemaVersion } from '../../store/shared/check-schema.js'
+import { nullIfUnreadable, schemaVersion } from '../../store/shared/check-schema.js'
 import { resolveEngine } from '../../store/engine.js'
-import { inspectSchema, isMissingReleaseRoutines } from '../../store/migrate/inspect.js'
+import type { Drift } from '../../store/migrate/drift-text.js'
+import type { DefinitionComparison } from '../../store/migrate/drift.js'
+import {
+  inspectDefinitions,
+  inspectSchema,
+  isMissingReleaseRoutines,
+  type SchemaInspection,
+} from '../../store/migrate/inspect.js'
 import { checkPlacement } from '../../store/meta/server.js'
+import { readConsumerDeclaration } from '../../store/monitor/consumer-store.js'
+import type { Fix } from '../../store/schema/definitions.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { findVersionProblem } from './schema-version.js'
 
@@ -19,7 +28,10 @@ export interface SchemaDiagnosis {
  */
 const MAX_LISTED_DIFFERENCES = 3
 
-/** Checks the schema's version, the server's settings, and then the tables, routines and grants. */
+const UNREADABLE_DEFINITIONS =
+  'this user cannot read the code of all routines and triggers, so edits to them may go unnoticed. To check them, run this command as the user that installed the outbox'
+
+/** Checks the schema's version, the server's settings, and then the objects, their definitions and the grants. */
 export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta): Promise<SchemaDiagnosis> {
   const versionProblem = findVersionProblem(meta, context.schema)
   if (versionProblem !== null) {
@@ -45,32 +57,79 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
     return { ok: false, heals: false, text: settings.errors.join('; ') }
   }
 
-  const { repairable, problems } = await inspectSchema(context)
-  if (repairable.length + problems.length === 0) {
-    const change = await migration.suggestChange?.(context)
-    const placementWarnings = await checkPlacement(context.database, context.schema, context).catch(asWarning)
-    const warnings = [
-      ...settings.warnings,
-      ...placementWarnings,
-      ...(change ? [`${change.reason}: ${change.sql}`] : []),
-    ]
-    return { ok: true, text: [`version ${meta.schemaVersion}`, ...warnings].join('. Warning: ') }
+  const inspection = await inspectSchema(context)
+  const definitions = await inspectDefinitions(context)
+  const failures = definitions.drift.filter(({ isWarning }) => !isWarning)
+  const driftWarnings = definitions.drift
+    .filter(({ isWarning }) => isWarning)
+    .map((drift) => `${drift.problem}. To restore it, ${describeFix([drift], context.schema)}`)
+
+  if (inspection.repairable.length + inspection.problems.length + failures.length > 0) {
+    const { text, help } = describeDifferences(inspection, failures, context.schema)
+    return { ok: false, heals: false, text: [text, ...driftWarnings].join('. Warning: '), help }
   }
 
-  const more =
-    repairable.length > MAX_LISTED_DIFFERENCES ? [`and ${repairable.length - MAX_LISTED_DIFFERENCES} more`] : []
-  const fixes = [
-    ...problems.map(({ cure }) => cure),
-    ...(repairable.length > 0 ? [`outbox migrate --schema ${context.schema}`] : []),
+  const change = await migration.suggestChange?.(context)
+  const placementWarnings = await checkPlacement(context.database, context.schema, context).catch(asWarning)
+  const warnings = [
+    ...settings.warnings,
+    ...placementWarnings,
+    ...(change ? [`${change.reason}: ${change.sql}`] : []),
+    ...(definitions.isComplete ? [] : [UNREADABLE_DEFINITIONS]),
+    ...(await findMissingInbox(context, definitions)),
+    ...driftWarnings,
   ]
-  return {
-    ok: false,
-    heals: false,
-    text: [...problems.map(({ problem }) => problem), ...repairable.slice(0, MAX_LISTED_DIFFERENCES), ...more].join(
-      '; ',
-    ),
-    help: `as the owner of the outbox, run ${fixes.join('; ')}`,
+  return { ok: true, text: [`version ${meta.schemaVersion}`, ...warnings].join('. Warning: ') }
+}
+
+function describeDifferences(
+  { repairable, problems }: SchemaInspection,
+  drift: readonly Drift[],
+  schema: string,
+): { readonly text: string; readonly help: string } {
+  const differences = [...problems, ...drift].map(({ problem }) => problem)
+  differences.push(...repairable.slice(0, MAX_LISTED_DIFFERENCES))
+  if (repairable.length > MAX_LISTED_DIFFERENCES) {
+    differences.push(`and ${repairable.length - MAX_LISTED_DIFFERENCES} more`)
   }
+
+  const fixes: Fix[] = [...problems.map(({ cure }) => ({ statements: [cure] })), ...drift]
+  fixes.push({ statements: [], needsMigration: repairable.length > 0 })
+  const hasEditedRoutine = repairable.some((difference) => /^routine .* differs/.test(difference))
+  const risk = hasEditedRoutine ? 'an edited routine can lose, misroute or reorder events, so ' : ''
+
+  return { text: differences.join('; '), help: risk + describeFix(fixes, schema) }
+}
+
+function describeFix(fixes: readonly Fix[], schema: string): string {
+  const steps = fixes.flatMap(({ statements }) => statements)
+  if (fixes.some(({ needsMigration }) => needsMigration === true)) {
+    steps.push(`outbox migrate --schema ${schema}`)
+  }
+
+  const precautions = [...new Set(fixes.flatMap(({ precaution }) => precaution ?? []))]
+  const opening = precautions.length === 0 ? '' : `first ${precautions.join('; also ')}. Then, `
+  return `${opening}as the owner of the outbox, run ${steps.join('; ')}`
+}
+
+/** Returns a warning if consumers are declared but can't record their events in the outbox's schema. */
+async function findMissingInbox(
+  context: MigrationContext,
+  { installed }: DefinitionComparison,
+): Promise<readonly string[]> {
+  const { database, schema } = context
+  if (installed.has('table inbox_events')) {
+    return []
+  }
+
+  const declaration = await readConsumerDeclaration(database, schema, context).catch(nullIfUnreadable)
+  const names = declaration?.consumers.map(({ name }) => `"${name}"`) ?? []
+  if (names.length === 0) {
+    return []
+  }
+  return [
+    `table inbox_events is missing, so the declared consumers (${names.join(', ')}) cannot record their events. To create it, run outbox migrate --inbox --schema ${schema}`,
+  ]
 }
 
 /**

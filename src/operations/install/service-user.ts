@@ -28,7 +28,11 @@ export async function installServiceUser(
     ? await migrateInbox(database, context).catch((error: unknown) => explainMigrationError(error, context, 'inbox'))
     : undefined
   const warnings = await (await resolveEngine(database, context)).migration.makeServiceLogin(context, serviceUser)
-  return [...(inbox?.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`), ...warnings]
+  return [
+    ...(inbox?.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`),
+    ...(inbox?.warnings ?? []),
+    ...warnings,
+  ]
 }
 
 /** Drops a database user but keeps its role, the role's privileges and all data. Returns warnings. */

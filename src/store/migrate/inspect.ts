@@ -1,11 +1,13 @@
 import { SqlError } from '../../core/model/errors.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
 import { detectEngineName } from '../shared/engine-name.js'
-import { engines } from '../engine.js'
+import { engines, resolveEngine } from '../engine.js'
 import { allFiles, readSchemaDefinition } from '../schema-files.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
 import { findMissingRoutines } from './converge.js'
+import { compareDefinitions, type DefinitionComparison } from './drift.js'
 import {
+  describeInbox,
   describeWrongGrants,
   findMissingState,
   buildMigrationTarget,
@@ -53,6 +55,13 @@ export async function inspectSchema(context: MigrationContext): Promise<SchemaIn
     throw error
   })
   return { repairable: [...grants, ...state.map(({ name }) => `${name} must be restored`)], problems }
+}
+
+/** Compares the definitions of the outbox, and of an inbox in its schema, with this release. Read-only. */
+export async function inspectDefinitions(context: MigrationContext): Promise<DefinitionComparison> {
+  const engine = await resolveEngine(context.database, context)
+  const target = buildMigrationTarget(context, engine, allFiles(readSchemaDefinition(engine.name)))
+  return compareDefinitions(target, describeInbox(engine))
 }
 
 /** Returns whether a newer schema is missing this release's routines. Running this release's migration adds them. */

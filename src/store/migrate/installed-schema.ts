@@ -1,5 +1,6 @@
 import type { OutboxMeta, SqlExecutor } from '../../core/ports/index.js'
 import { readHighestSeq } from '../paging/keyset-pages.js'
+import { readInboxMigrations } from '../schema-files.js'
 import type { Engine } from '../shared/engine-port.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { compareGrants, grantKey, type Grant, type Permissions } from '../schema/grants.js'
@@ -35,6 +36,10 @@ export function describeFiles(
     routines: listObjectNames(statements.filter(({ kind }) => kind === 'routine')),
   }
 }
+
+/** Describes the inbox, which can share the outbox's schema. */
+export const describeInbox = (engine: Engine): readonly SchemaStatement[] =>
+  describeFiles(engine, readInboxMigrations(engine.name)).statements
 
 export function readCatalog(
   { context, engine, statements }: MigrationTarget,

@@ -10,8 +10,8 @@ import { countInPages, type PagingOptions } from '../paging/keyset-pages.js'
 export interface QueueHealth {
   /** Whether the `enqueue` trigger is enabled. If it isn't, new events aren't queued. */
   readonly triggerOn: boolean
-  /** Number of queue rows that refer to a manually deleted event. */
-  readonly orphans: number
+  /** Number of queue rows that refer to a manually deleted event. Null if row-level security may just hide them. */
+  readonly orphans: number | null
   /** The age of the oldest open transaction. Vacuum can't reclaim rows deleted after it started. */
   readonly oldestTransactionSeconds: number
   /** Estimated number of dead rows in `queue`. */
@@ -46,17 +46,19 @@ export async function readQueueHealth(
   schema: string,
   options?: PagingOptions,
 ): Promise<QueueHealth> {
-  const { reports, quoted, dialect } = await resolveEngine(executor, options)
+  const { reports, quoted, dialect, migration } = await resolveEngine(executor, options)
   const { schemaVersion } = await readMeta(executor, schema, options)
   const source = schemaVersion < FIRST_SCHEMA_WITH_TABLE_HEALTH ? 'doctor' : 'table_health'
   const row = single((await executor.execute(reports.health(schema, source), options)).rows)
 
   const isOrphan = dialect.notExists(`${quoted(schema)}.events e WHERE e.id = q.event_id`)
-  const orphans = await countInPages(executor, schema, isOrphan, options)
+  const counts = await countInPages(executor, schema, isOrphan, options)
+  const orphans = [...counts.values()].reduce((sum, events) => sum + events, 0)
+  const mayBeHidden = orphans > 0 && (await migration.hasRowSecurity?.(executor, `${quoted(schema)}.events`, options))
 
   return {
     triggerOn: boolean(row, 'trigger_on'),
-    orphans: [...orphans.values()].reduce((sum, events) => sum + events, 0),
+    orphans: mayBeHidden === true ? null : orphans,
     oldestTransactionSeconds: (integerOrNull(row, 'oldest_transaction_ms') ?? 0) / 1000,
     deadRows: integer(row, 'dead_rows'),
   }

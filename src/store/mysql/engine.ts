@@ -12,6 +12,7 @@ import { dialect } from './dialect.js'
 
 /** This engine supports MySQL 8.0.31 and later, which includes Aurora MySQL from 3.07. */
 export const mysql: Engine = {
+  name: 'mysql',
   quoted: quotedSchema,
   dialect,
   privileges,

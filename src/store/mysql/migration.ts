@@ -7,6 +7,8 @@ import { text } from '../shared/row.js'
 import { backfillIdempotencyLocks } from './backfill.js'
 import { describe, readCatalog, readHiddenObjects, tables } from './catalog.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
+import { restoreDefinition, restoreKey } from './definition-fixes.js'
+import { readDefinitions } from './definitions.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'
 import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
@@ -44,6 +46,9 @@ export const migration: MigrationEngine = {
   suggestChange: (context) => offerColumnChecks(context.database, context.schema, context),
   tables,
   readCatalog,
+  readDefinitions,
+  restoreDefinition,
+  restoreKey,
   readHiddenObjects,
   indexStatements,
   requiredState,

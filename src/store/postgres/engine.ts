@@ -11,6 +11,7 @@ import { dialect } from './dialect.js'
 
 /** This engine supports PostgreSQL 13 and later. */
 export const postgres: Engine = {
+  name: 'postgres',
   quoted: quotedSchema,
   dialect,
   privileges,

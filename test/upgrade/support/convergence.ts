@@ -13,7 +13,7 @@ import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { readLogin } from '../../../src/store/monitor/doctor.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { readMeta } from '../../../src/store/meta/meta.js'
-import { inspectSchema } from '../../../src/store/migrate/inspect.js'
+import { inspectDefinitions, inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { readManifest, readSchemaDefinition, schemaFile } from '../../../src/store/schema-files.js'
 import type { StatementEffect } from '../../../src/store/schema/statements.js'
@@ -27,7 +27,7 @@ import { documentSql } from '../../support/database/outbox-sql.js'
 import { delivered } from '../../support/database/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, released } from './released.js'
-import { shouldTestAllReleases } from './releases.js'
+import { schemaVersions, shouldTestAllReleases, type ReleasedCommit } from './releases.js'
 
 export function convergenceRig(
   engine: EngineName,
@@ -69,6 +69,9 @@ export function convergenceRig(
     converge: (schema: string, through: SqlDatabase = database) => migrate(through, context(schema)),
     doctor: async (schema: string, connection: SqlDatabase = dataApi) =>
       diagnoseSchema(context(schema, connection), await readMeta(connection, schema)),
+    /** Unlike the outcome of `doctor`, this also covers the changes that only cause a warning. */
+    expectNoDrift: async (schema: string) =>
+      expect(await inspectDefinitions(context(schema))).toMatchObject({ drift: [], isComplete: true }),
     write: (schema: string, connection: SqlDatabase = dataApi) =>
       query(`INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('A', 'k', '{}')`, connection),
     memberOf: async (role: string) => {
@@ -119,6 +122,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     install,
     converge,
     doctor,
+    expectNoDrift,
     write,
     memberOf,
   } = rig
@@ -158,6 +162,37 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     },
   )
 
+  test.runIf(shouldTestAllReleases).each(Object.keys(schemaVersions) as ReleasedCommit[])(
+    'no definition is reported as changed after an upgrade from release %s or a rollback to it',
+    async (commit) => {
+      const release = await loadRelease(commit)
+      const installers = [
+        async (schema: string) => {
+          await release.migrate(database, context(schema))
+          await release.migrateInbox(database, context(schema))
+        },
+        async (schema: string) => {
+          await runScript(release.schemaSql({ schema, engine }))
+          await runScript(release.inboxSql({ schema, engine }))
+        },
+      ]
+
+      for (const installRelease of installers) {
+        const schema = newSchema()
+        await installRelease(schema)
+
+        // A migration that had to repair a routine's attributes would hide the difference from the later checks.
+        expect((await converge(schema)).restored?.join() ?? '').not.toContain('routine')
+        await migrateInbox(database, context(schema))
+        await expectNoDrift(schema)
+
+        await release.migrate(database, context(schema))
+        await release.migrateInbox(database, context(schema))
+        await expectNoDrift(schema)
+      }
+    },
+  )
+
   test.each(shouldTestAllReleases ? (['9c13445', '095ff58'] as const) : (['095ff58'] as const))(
     'the upgrade script from release %s leaves nothing for the migrator to apply',
     async (commit) => {
@@ -169,6 +204,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
       expect(script).not.toContain('-- functions/prepare_event.sql')
       await runScript(script)
 
+      await expectNoDrift(schema)
       expect(await converge(schema)).toMatchObject({ applied: [], schemaVersion })
     },
   )
@@ -236,13 +272,17 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
 
     expect(events.map((event) => event.eventType)).toEqual(['Before', 'A', 'After'])
     expect(await query(`SELECT event_id FROM ${schema}.queue`)).toEqual([])
+    await expectNoDrift(schema)
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
   test('the migrator restores missing schema objects and grants after doctor reports the damage', async () => {
     const schema = await install()
     const operator = await memberOf('outbox_operator')
-    expect(await doctor(schema, operator)).toEqual({ ok: true, text: `version ${schemaVersion}` })
+    expect(await doctor(schema, operator)).toEqual({
+      ok: true,
+      text: isMysql ? (expect.stringContaining('cannot read the code') as string) : `version ${schemaVersion}`,
+    })
 
     const [trigger] = await query(
       `SELECT CONCAT(trigger_name) AS name FROM information_schema.triggers WHERE trigger_schema = '${schema}' AND trigger_name LIKE 'enqueue%'`,
@@ -440,6 +480,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
         await runScript(inboxSql({ schema, engine, from: 1 }))
       }
 
+      await expectNoDrift(schema)
       expect(await doctor(schema)).toMatchObject({ ok: true })
       expect(await converge(schema)).toEqual({ schema, schemaVersion, applied: [], installation: null })
       expect(await migrateInbox(database, context(schema))).toEqual({ schema, applied: [] })

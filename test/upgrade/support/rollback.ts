@@ -52,6 +52,7 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
 
     // The rollback leaves nothing for this release to repair.
     expect(await rig.doctor(schema)).toMatchObject({ ok: true })
+    await rig.expectNoDrift(schema)
     expect((await converge(schema)).applied).toEqual([])
     return report.applied
   }

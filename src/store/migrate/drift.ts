@@ -1,0 +1,184 @@
+// Finds the definitions that a DBA or a schema tool has changed, and repairs those that are safe to repair.
+import { deadlineAfter, earlierDeadline } from '../../core/model/deadline.js'
+import { OutboxError } from '../../core/model/errors.js'
+import { readExpectedDefinitions } from '../schema-files.js'
+import { parseDefinitionKey, toRoutineName, type ChangedDefinition, type Definitions } from '../schema/definitions.js'
+import type { SchemaStatement } from '../schema/statements.js'
+import type { SchemaProblem } from './altered-tables.js'
+import { findChangedKeys } from './changed-keys.js'
+import { describeChangedKey, describeChanges, toSchemaProblem, type Drift } from './drift-text.js'
+import type { MigrationTarget } from './installed-schema.js'
+
+export interface DefinitionComparison {
+  readonly installed: Definitions
+  readonly drift: readonly Drift[]
+  /** Whether the user can read the body of every routine and trigger. */
+  readonly isComplete: boolean
+}
+
+/** Compares the definitions of the target's objects, and of any `inbox` next to them, with this release. */
+export async function compareDefinitions(
+  target: MigrationTarget,
+  inbox: readonly SchemaStatement[],
+): Promise<DefinitionComparison> {
+  const installed = await readInstalled(target, inbox)
+  const expected = readExpectedDefinitions(target.engine.name)
+
+  return {
+    installed,
+    drift: describeDrift(target, inbox, installed, findChanges(expected, installed)),
+    isComplete: [...expected.keys()].every((key) => !isOutboxCode(key) || installed.has(key)),
+  }
+}
+
+/** Excludes the inbox, which is optional. */
+const isOutboxCode = (key: string): boolean => /^(body|trigger) (?!inbox)/.test(key)
+
+export interface DriftRepair {
+  readonly restored: readonly string[]
+  readonly problems: readonly SchemaProblem[]
+  readonly warnings: readonly string[]
+}
+
+/** Limits the comparison and its repairs so that a lock can't use up the time that the deployment still needs. */
+const REPAIR_TIMEOUT_MS = 20_000
+
+/**
+ * Restores the security and search paths of routines where the engine can do so safely, and reports all other drift.
+ * Doesn't throw database errors, because a deployment must not fail on drift.
+ */
+export async function repairDrift(target: MigrationTarget, inbox: readonly SchemaStatement[]): Promise<DriftRepair> {
+  const { clock, deadline } = target.context
+  const budget = deadlineAfter(clock, Math.min(REPAIR_TIMEOUT_MS, deadline.remainingMs() / 2))
+  const limitedTarget = { ...target, context: { ...target.context, deadline: earlierDeadline(deadline, budget) } }
+
+  let installed: Definitions
+  try {
+    installed = await readInstalled(limitedTarget, inbox)
+  } catch (error) {
+    const warning = `could not compare the schema's definitions with this release (${getReason(error)}). Migrate again to repeat the comparison`
+    return { restored: [], problems: [], warnings: [warning] }
+  }
+
+  const changes = findChanges(readExpectedDefinitions(target.engine.name), installed)
+  const { repaired, failure } = await repairRoutines(limitedTarget, changes)
+  const remaining = changes.filter((change) => !repaired.includes(change))
+
+  return {
+    restored: repaired.map(({ attribute, object }) => `the ${attribute} of routine ${toRoutineName(object)}`),
+    problems: describeDrift(target, inbox, installed, remaining).map(toSchemaProblem),
+    warnings: failure === undefined ? [] : [`could not restore a routine's security or search path (${failure})`],
+  }
+}
+
+async function repairRoutines(
+  { context, engine: { migration } }: MigrationTarget,
+  changes: readonly ChangedDefinition[],
+): Promise<{ readonly repaired: readonly ChangedDefinition[]; readonly failure?: string | undefined }> {
+  const { planRoutineRepairs } = migration
+  const repairable = changes.filter(({ attribute }) => attribute === 'security' || attribute === 'search path')
+  if (planRoutineRepairs === undefined || repairable.length === 0) {
+    return { repaired: [] }
+  }
+
+  const tryToRepair = (batch: readonly ChangedDefinition[]): Promise<string | undefined> =>
+    migration
+      .run(context, 'ALTER FUNCTION', () => Promise.resolve(planRoutineRepairs(context.schema, batch)))
+      .then(() => undefined, getReason)
+
+  const failure = await tryToRepair(repairable)
+  if (failure === undefined) {
+    return { repaired: repairable }
+  }
+
+  // A routine that has another owner must not prevent the other repairs.
+  const repaired: ChangedDefinition[] = []
+  for (const routine of new Set(repairable.map(({ object }) => object))) {
+    const batch = repairable.filter(({ object }) => object === routine)
+    if (context.deadline.remainingMs() > 0 && (await tryToRepair(batch)) === undefined) {
+      repaired.push(...batch)
+    }
+  }
+  return { repaired, failure: repaired.length < repairable.length ? failure : undefined }
+}
+
+function getReason(error: unknown): string {
+  if (error instanceof OutboxError) {
+    return error.message
+  }
+  throw error
+}
+
+function readInstalled(
+  { context, engine, statements }: MigrationTarget,
+  inbox: readonly SchemaStatement[],
+): Promise<Definitions> {
+  return engine.migration.readDefinitions(context.database, context, [...statements, ...inbox])
+}
+
+/** Skips missing objects, which the migration recreates, and keys, which can have a different name. */
+function findChanges(expected: Definitions, installed: Definitions): readonly ChangedDefinition[] {
+  return [...expected].flatMap(([key, value]) => {
+    const { attribute, object } = parseDefinitionKey(key)
+    const actual = installed.get(key)
+    if (actual === undefined || actual === value || attribute === 'primary key' || attribute === 'index') {
+      return []
+    }
+
+    // A routine that inherits its caller's search path finds the same objects if it names the schema itself.
+    if (attribute === 'search path' && actual === 'outbox') {
+      return []
+    }
+    return [{ attribute, object, expected: value, actual } as ChangedDefinition]
+  })
+}
+
+function describeDrift(
+  target: MigrationTarget,
+  inbox: readonly SchemaStatement[],
+  installed: Definitions,
+  changes: readonly ChangedDefinition[],
+): readonly Drift[] {
+  const { context, engine } = target
+  const statements = [...target.statements, ...inbox]
+
+  const describeGroup = (group: readonly [ChangedDefinition, ...ChangedDefinition[]]): Drift => {
+    const fixes = group.map((change) => engine.migration.restoreDefinition(context.schema, change, statements))
+    return { ...fixes[0], ...describeChanges(group), statements: [...new Set(fixes.flatMap((fix) => fix.statements))] }
+  }
+  return [...describeKeys(target, inbox, installed), ...groupChanges(changes).map(describeGroup)]
+}
+
+function describeKeys(
+  { context, engine, statements }: MigrationTarget,
+  inbox: readonly SchemaStatement[],
+  installed: Definitions,
+): readonly Drift[] {
+  const expected = readExpectedDefinitions(engine.name)
+  // `findAlteredTables` reports the target's missing primary keys.
+  const targetKeys = findChangedKeys(statements, expected, installed).filter(({ actual }) => actual !== undefined)
+  // An unrelated table can be named `inbox`.
+  const inboxKeys = findChangedKeys(inbox, expected, installed).filter(({ table }) => installed.has(`inbox ${table}`))
+
+  return [...targetKeys, ...inboxKeys].map((key) => ({
+    problem: describeChangedKey(key),
+    isWarning: false,
+    statements: engine.migration.restoreKey(context.schema, key, installed),
+    precaution: key.table.startsWith('inbox')
+      ? 'stop the consumers and note any duplicate inbox records, which the fix deletes'
+      : undefined,
+  }))
+}
+
+/** Groups changes by attribute, except for triggers and sequences, which each protect something different. */
+function groupChanges(
+  changes: readonly ChangedDefinition[],
+): readonly (readonly [ChangedDefinition, ...ChangedDefinition[]])[] {
+  const groups = new Map<string, [ChangedDefinition, ...ChangedDefinition[]]>()
+  for (const change of changes) {
+    const { attribute, object } = change
+    const key = ['trigger', 'firing', 'cache'].includes(attribute) ? `${attribute} ${object}` : attribute
+    groups.set(key, [...(groups.get(key) ?? []), change] as [ChangedDefinition, ...ChangedDefinition[]])
+  }
+  return [...groups.values()]
+}

@@ -1,0 +1,38 @@
+import { buildDuplicateCondition } from '../schema/definitions.js'
+import type { MigrationEngine } from '../schema/port.js'
+import { quotedSchema } from './sql-name.js'
+
+/** Writers queue up behind a waiting metadata lock, and the default timeout is a year. */
+const SHORT_LOCK_WAIT = 'SET SESSION lock_wait_timeout = 2'
+
+export const restoreDefinition: MigrationEngine['restoreDefinition'] = (schema, { attribute, object, expected }) => {
+  const outbox = quotedSchema(schema)
+  const routine = object.replace(' ', ` ${outbox}.`)
+  if (attribute === 'security') {
+    return { statements: [SHORT_LOCK_WAIT, `ALTER ${routine} SQL SECURITY ${expected}`] }
+  }
+
+  // MySQL can't replace a trigger or routine atomically. Without its trigger, an event would be stored but not queued.
+  const drop = attribute === 'trigger' ? `DROP TRIGGER ${object.replace(/^\w+/, outbox)}` : `DROP ${routine}`
+  return {
+    statements: [SHORT_LOCK_WAIT, drop],
+    precaution: 'stop the relays, any erasures and the services that write events until the migration has finished',
+    needsMigration: true,
+  }
+}
+
+/** A single statement replaces the key, so the table always has one. */
+export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed) => {
+  const { table, name, definition, isPrimary } = key
+  const qualifiedTable = `${quotedSchema(schema)}.${table}`
+
+  const dropPrimaryKey = installed.has(`primary key ${table}`) ? 'DROP PRIMARY KEY, ' : ''
+  const replace = isPrimary ? `${dropPrimaryKey}ADD PRIMARY KEY` : `DROP KEY ${name}, ADD UNIQUE KEY ${name}`
+  // A DELETE can only target an alias if the connection has a default database.
+  const deleteDuplicates = `DELETE ${qualifiedTable} FROM ${qualifiedTable} JOIN ${qualifiedTable} later ON ${buildDuplicateCondition(key, table, 'later')}`
+  return [
+    SHORT_LOCK_WAIT,
+    ...(table.startsWith('inbox') ? [deleteDuplicates] : []),
+    `ALTER TABLE ${qualifiedTable} ${replace} ${definition}, LOCK=NONE`,
+  ]
+}

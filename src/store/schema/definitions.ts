@@ -1,0 +1,98 @@
+import { createHash } from 'node:crypto'
+import type { IndexDefinition } from './statements.js'
+
+/**
+ * How the objects in a schema are defined. `npm run schema` records the same entries from a new installation, so the
+ * values don't depend on the schema's name, the server's version or the session's settings.
+ *
+ * | Key | Value |
+ * | --- | --- |
+ * | `table <name>` | `partitioned`, or else empty |
+ * | `inbox <table>` | Empty. It exists if the table has the inbox's `replay_id` column. |
+ * | `primary key <table>`, `index <table>.<name>` | See `describeKey`. |
+ * | `primary key name <table>` | The name of the constraint |
+ * | `trigger <table>.<name>` | On PostgreSQL, the statement that creates it. On MySQL, its event and a hash of its body. |
+ * | `firing <table>.<name>` | Whether a PostgreSQL trigger is `enabled` or `disabled` |
+ * | `body <routine>` | See `hashCode`. It's missing if the user can't read the routine. |
+ * | `security <routine>` | `DEFINER` or `INVOKER` |
+ * | `search path <routine>` | `outbox` if it starts with the schema, `inherited` if it isn't set, or else `other` |
+ * | `cache <sequence>` | The number of values that a session reserves |
+ * | `persistence <TABLE or SEQUENCE> <name>` | `logged` or `unlogged` |
+ * | `row security <table>` | `enabled` or `disabled` |
+ *
+ * On PostgreSQL, a routine's name includes its parameter types so that users can add overloads. On MySQL, it starts
+ * with `FUNCTION` or `PROCEDURE`.
+ */
+export type Definitions = ReadonlyMap<string, string>
+
+/** An entry whose installed value differs from this release. */
+export interface ChangedDefinition {
+  readonly attribute:
+    | 'trigger'
+    | 'firing'
+    | 'body'
+    | 'security'
+    | 'search path'
+    | 'cache'
+    | 'persistence'
+    | 'row security'
+  readonly object: string
+  readonly expected: string
+  readonly actual: string
+}
+
+/** A primary key or unique index that doesn't reject the same rows as in this release. */
+export interface ChangedKey extends IndexDefinition {
+  readonly isPrimary: boolean
+  readonly expected: string
+  /** Undefined if the table has no primary key. */
+  readonly actual: string | undefined
+  readonly isPartitioned: boolean
+}
+
+/** How an operator restores a definition. */
+export interface Fix {
+  readonly statements: readonly string[]
+  /** What to do first, if the statements aren't safe while the outbox is in use. */
+  readonly precaution?: string | undefined
+  /** Set if the statements only drop an object, which the migration must then recreate. */
+  readonly needsMigration?: boolean | undefined
+}
+
+/** Splits a key of `Definitions`. */
+export function parseDefinitionKey(key: string): { readonly attribute: string; readonly object: string } {
+  const [, attribute = '', object = ''] =
+    /^(primary key name|primary key|search path|row security|\w+) (.*)$/s.exec(key) ?? []
+  return { attribute, object }
+}
+
+/** Returns the condition that matches an inbox record `earlier` if `later` is a newer record with the same key. */
+export function buildDuplicateCondition({ definition }: IndexDefinition, earlier: string, later: string): string {
+  const columns = definition.slice(1, -1).split(', ')
+  const conditions = columns.map((column) => `${earlier}.${column} = ${later}.${column}`)
+  return [...conditions, `${earlier}.handled_at < ${later}.handled_at`].join(' AND ')
+}
+
+/** Returns a routine's name without its kind or parameter types. */
+export const toRoutineName = (routine: string): string => routine.replaceAll(/^(FUNCTION|PROCEDURE) |\(.*/g, '')
+
+export interface Key {
+  readonly isUnique: boolean
+  readonly columns: readonly string[]
+  /** Any clauses that affect which rows conflict, or when. */
+  readonly clauses?: string
+}
+
+/** Describes which rows a key rejects, as in `UNIQUE (a, b)`. The order of its columns doesn't affect that. */
+export function describeKey({ isUnique, columns, clauses = '' }: Key): string {
+  return `${isUnique ? 'UNIQUE' : 'INDEX'} (${columns.toSorted().join(', ')}) ${clauses}`.trim()
+}
+
+/**
+ * Hashes a routine's body without its comments and whitespace, which differ between releases and migration tools.
+ * Strings get the same treatment because MySQL unescapes their quotes, so we can't tell where they end.
+ */
+export function hashCode(body: string): string {
+  const code = body.replaceAll(/--[^\r\n]*|\/\*(?!!).*?\*\/|\s+/gs, '').replace(/;+$/, '')
+  return createHash('sha256').update(code).digest('hex').slice(0, 16)
+}

@@ -1,0 +1,345 @@
+// What `doctor` and `migrate` do about changed definitions. drift-changes.test.ts covers each kind of change.
+import { execFileSync, spawnSync } from 'node:child_process'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { deadlineAfter } from '../../src/core/model/deadline.js'
+import { openDatabase } from '../../src/db/open-database.js'
+import { systemClock } from '../../src/db/shared/system-clock.js'
+import { migrate } from '../../src/store/migrate/migrator.js'
+import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store.js'
+import { schemaVersion } from '../../src/store/shared/check-schema.js'
+import { mysqlRoutines } from '../../src/store/shared/generated.js'
+import { connect } from '../support/database/adoption-rig.js'
+import { startDriftRig } from '../support/database/drift-rig.js'
+import { isMysql } from '../support/database/engine.js'
+
+const rig = await startDriftRig()
+const { admin, api, checkSchema, cli, doctor, follow, install } = rig
+
+const HEALTHY = { ok: true, text: `version ${schemaVersion}` }
+const like = (part: string | RegExp): unknown =>
+  typeof part === 'string' ? expect.stringContaining(part) : expect.stringMatching(part)
+const insertEvent = (schema: string) =>
+  `INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('A', 'k', '{}')`
+const widenInboxKey = (schema: string) =>
+  admin.query(
+    `ALTER TABLE ${schema}.inbox_events DROP ${isMysql ? 'PRIMARY KEY' : 'CONSTRAINT inbox_events_pkey'}, ADD PRIMARY KEY (consumer, event_id, replay_id, handled_at)`,
+  )
+
+async function openSession(user?: string) {
+  const session = await connect(rig.url(user))
+  onTestFinished(session.end)
+  return session
+}
+
+async function expectNoDrift(schema: string): Promise<void> {
+  expect(await checkSchema(schema)).toEqual(HEALTHY)
+  expect(await rig.migrate(schema)).toEqual({ schema, schemaVersion, applied: [], installation: null })
+}
+
+describe('nothing is reported', () => {
+  test.each([
+    ['has CRLF line endings', (script: string) => script.replaceAll('\n', '\r\n')],
+    ['has no comments', (script: string) => script.replaceAll(/^\s*--.*\n/gm, '')],
+  ])('for a script that %s', async (_, edit) => {
+    await expectNoDrift(await install({ edit }))
+  })
+
+  // The routines and triggers contain these names as strings and qualifiers.
+  test.each([isMysql ? 'events' : 'new'])('for a schema named %s', async (schema) => {
+    await expectNoDrift(await install({ schema }))
+  })
+
+  test('through the Data API, where the comparison is one statement', async () => {
+    const schema = await install()
+    const countComparisons = () => api.requests.filter(({ sql }) => sql?.includes(' AS attribute')).length
+
+    expect(await checkSchema(schema, api.databaseAs())).toEqual(HEALTHY)
+    expect(countComparisons()).toBe(1)
+
+    expect(await rig.migrate(schema, api.databaseAs())).toEqual({
+      schema,
+      schemaVersion,
+      applied: [],
+      installation: null,
+    })
+    expect(countComparisons()).toBe(2)
+  })
+
+  test('for an operator, who is told on MySQL that the code is unreadable', async () => {
+    const { code, checks } = await doctor(await install(), await rig.createUser('outbox_operator'))
+
+    expect(checks['schema']).toMatchObject(
+      isMysql ? { ok: true, text: like(/^version \d+\. Warning: this user cannot read[^:]*$/) } : HEALTHY,
+    )
+    expect(code).toBe(0)
+  })
+
+  test.runIf(!isMysql)("for a user whose settings change the server's formatting", async () => {
+    const schema = await install()
+    const user = await rig.createUser('outbox_operator')
+    for (const setting of [
+      "TimeZone = 'Asia/Kathmandu'",
+      "DateStyle = 'German'",
+      'quote_all_identifiers = on',
+      "search_path = ''",
+    ]) {
+      await admin.query(`ALTER ROLE ${user} SET ${setting}`)
+    }
+
+    expect(await checkSchema(schema, api.databaseAs(user))).toEqual(HEALTHY)
+  })
+
+  test("for a user's own table named inbox", async () => {
+    const schema = await install()
+    await admin.query(`DROP TABLE ${schema}.inbox`)
+    await admin.query(`CREATE TABLE ${schema}.inbox (id int PRIMARY KEY)`)
+
+    expect(await checkSchema(schema)).toEqual(HEALTHY)
+  })
+
+  const readMajorVersion = (text: unknown) => Number(/\d+/.exec(String(text))?.[0])
+  test('after a dump and restore', async ({ skip }) => {
+    const [server] = await admin.query('SELECT version() AS version')
+    const tool = spawnSync(isMysql ? 'mysqldump' : 'pg_dump', ['--version'])
+    skip(tool.status !== 0 || (!isMysql && readMajorVersion(tool.stdout) < readMajorVersion(server?.['version'])))
+    const schema = await install()
+
+    if (isMysql) {
+      const login = ['--no-defaults', '-h127.0.0.1', `-P${new URL(rig.url()).port}`, '-uroot', '-pany']
+      const input = execFileSync(
+        'mysqldump',
+        [...login, '--routines', '--set-gtid-purged=OFF', '--databases', schema],
+        { stdio: 'pipe' },
+      )
+      await admin.query(`DROP DATABASE ${schema}`)
+      execFileSync('mysql', login, { input, stdio: 'pipe' })
+      // A dump of one schema has no grants, which the migration restores.
+      expect(await rig.migrate(schema)).toMatchObject({ applied: ['rights.sql'], problems: undefined })
+    } else {
+      const input = execFileSync('pg_dump', [`--schema=${schema}`, rig.url()])
+      await admin.query(`DROP SCHEMA ${schema} CASCADE`)
+      execFileSync('psql', ['--no-psqlrc', rig.url()], { input, stdio: 'pipe' })
+    }
+
+    await expectNoDrift(schema)
+  })
+})
+
+test('a widened inbox key fails doctor but not a migration, and the fix also works after a duplicate', async () => {
+  const schema = await install()
+  await widenInboxKey(schema)
+  for (const day of ['01', '02']) {
+    await admin.query(
+      `INSERT INTO ${schema}.inbox_events (consumer, event_id, handled_at${isMysql ? ', call_id' : ''}) VALUES ('stock', 'e', '2026-01-${day}'${isMysql ? ", 'c'" : ''})`,
+    )
+  }
+  const problem = like(/the primary key of table inbox_events .* a consumer can handle an event twice/)
+
+  for (const command of [['migrate'], ['migrate', '--inbox']]) {
+    expect(await cli(schema, command)).toEqual({ code: 0, out: like(/^1 problem to fix manually/), err: problem })
+  }
+  const { code, checks } = await doctor(schema, await rig.createUser('outbox_operator'))
+  expect(code).toBe(1)
+  expect(checks['schema']).toMatchObject({ ok: false, text: problem, help: like(/^first stop the consumers/) })
+
+  await follow(schema, checks['schema']?.help)
+  expect(await admin.query(`SELECT event_id FROM ${schema}.inbox_events`)).toEqual([{ event_id: 'e' }])
+  expect((await doctor(schema)).code).toBe(0)
+})
+
+test('doctor says that a partitioned inbox must be replaced before its key can be restored', async () => {
+  const schema = await install()
+  const table = `${schema}.inbox_events`
+  await widenInboxKey(schema)
+  if (isMysql) {
+    await admin.query(`ALTER TABLE ${table} PARTITION BY KEY (handled_at)`)
+  } else {
+    await admin.script(
+      `ALTER TABLE ${table} RENAME TO old; CREATE TABLE ${table} (LIKE ${schema}.old INCLUDING ALL) PARTITION BY RANGE (handled_at)`,
+    )
+  }
+
+  expect(await checkSchema(schema)).toMatchObject({ ok: false, text: like('the table is partitioned') })
+})
+
+test("a declared consumer's missing inbox is a warning that the inbox migration resolves", async () => {
+  const schema = await install()
+  await admin.query(`DROP TABLE ${schema}.inbox_events`)
+  expect(await checkSchema(schema)).toEqual(HEALTHY)
+
+  const consumers = [{ name: 'stock', types: [{ eventType: 'A', sinceMs: Date.now() + 3_600_000 }] }]
+  await writeConsumerDeclaration(rig.context(schema).database, schema, {
+    installation: 'test',
+    afterSeconds: 900,
+    consumers,
+    removed: [],
+  })
+  const { code, checks } = await doctor(schema)
+  expect(code).toBe(0)
+  expect(checks['schema']?.text).toMatch(
+    new RegExp(`inbox_events is missing.*"stock".*outbox migrate --inbox --schema ${schema}$`),
+  )
+
+  await cli(schema, ['migrate', '--inbox'])
+  expect(await checkSchema(schema)).toEqual(HEALTHY)
+})
+
+test('a migration succeeds with a warning if it cannot read the definitions', async () => {
+  const schema = await install()
+  api.inject({
+    match: ' AS attribute',
+    fault: { kind: 'error', name: 'DatabaseErrorException', message: 'ERROR: denied; SQLState: 42501' },
+  })
+  onTestFinished(() => api.clearFaults())
+
+  expect(await rig.migrate(schema, api.databaseAs())).toMatchObject({ warnings: [like('could not compare')] })
+})
+
+describe.runIf(isMysql)('on MySQL', () => {
+  test('doctor detects a script that was pasted into a template literal, and its steps repair it', async () => {
+    const schema = await install({ edit: (script) => script.replaceAll(/\\(.)/g, '$1') })
+    const { erase_step, find_row_problem, read_selector, value_pattern } = mysqlRoutines
+    const damaged = [erase_step, find_row_problem, read_selector, value_pattern]
+
+    // The migration only warns, because calls would fail while it replaced a routine.
+    expect(await rig.migrate(schema)).toMatchObject({ applied: [], problems: [{ problem: like(erase_step) }] })
+
+    const { code, checks } = await doctor(schema)
+    expect(code).toBe(1)
+    expect(checks['schema']?.text.match(/\w+_[\da-f]{8}/g)?.toSorted()).toEqual(damaged)
+    expect(checks['schema']?.help).toMatch(/^first stop .* the services that write events/)
+
+    await follow(schema, checks['schema']?.help)
+    expect((await doctor(schema)).code).toBe(0)
+    expect(
+      await admin.query(`SELECT REGEXP_LIKE('aXb', ${schema}.${value_pattern}('["a.b"]', FALSE)) AS is_match`),
+    ).toEqual([{ is_match: 0 }])
+  })
+
+  test("the migration only warns about a routine's security", async () => {
+    const schema = await install()
+    await admin.query(`ALTER FUNCTION ${schema}.write_events SQL SECURITY INVOKER`)
+
+    expect(await rig.migrate(schema)).toMatchObject({
+      restored: undefined,
+      problems: [{ problem: like('security of routine write_events') }],
+    })
+  })
+})
+
+describe.runIf(!isMysql)('on PostgreSQL', () => {
+  const readFunctions = (schema: string) =>
+    admin.query(
+      `SELECT proname, prosecdef, ARRAY(SELECT replace(s, '"', '') FROM unnest(proconfig) s ORDER BY 1) AS settings FROM pg_proc WHERE pronamespace = to_regnamespace('${schema}') ORDER BY 1`,
+    )
+
+  test("the migration undoes a hardening script while a write is open, and keeps the DBA's settings", async () => {
+    const schema = await install()
+    await admin.query(`ALTER FUNCTION ${schema}.enqueue SET lock_timeout = '1s'`)
+    const before = await readFunctions(schema)
+    const service = await openSession(await rig.createUser('outbox_writer'))
+    await service.query('BEGIN')
+    await service.query(insertEvent(schema))
+
+    for (const { proname } of before.filter(
+      (row) => !['keep_pause', 'inbox_mark_call'].includes(String(row['proname'])),
+    )) {
+      await admin.query(
+        `ALTER FUNCTION ${schema}.${String(proname)} SECURITY INVOKER SET search_path = public, pg_temp`,
+      )
+    }
+    const { code, out, err } = await cli(schema, ['migrate'])
+
+    expect({ code, err }).toEqual({ code: 0, err: '' })
+    expect(out).toMatch(/^repaired/)
+    expect(out).toContain('restored: the search path of routine enqueue\n')
+    expect(out).toContain('restored: the security of routine enqueue\n')
+    expect(await readFunctions(schema)).toEqual(before)
+    await service.query(insertEvent(schema))
+  })
+
+  test('a routine with another owner causes a warning, and the migration repairs the others', async () => {
+    const owner = await rig.createUser('outbox_monitor')
+    const schema = 'owned'
+    await admin.query(`CREATE SCHEMA ${schema} AUTHORIZATION ${owner}`)
+    const database = openDatabase({ kind: 'direct', url: rig.url(owner) })
+    onTestFinished(() => database.close())
+    await rig.migrate(schema, database)
+    await admin.script(`ALTER FUNCTION ${schema}.enqueue SECURITY INVOKER;
+      ALTER FUNCTION ${schema}.put_off SECURITY DEFINER; ALTER FUNCTION ${schema}.put_off OWNER TO CURRENT_USER`)
+
+    expect(await rig.migrate(schema, database)).toMatchObject({
+      restored: ['the security of routine enqueue'],
+      warnings: [like('must be owner of function')],
+      problems: [{ cure: `ALTER FUNCTION "${schema}".put_off(integer) SECURITY INVOKER` }],
+    })
+  })
+
+  test('a migration finishes in time if a table lock blocks the comparison', async () => {
+    const schema = await install()
+    const maintenance = await openSession()
+    await maintenance.script(`BEGIN; LOCK TABLE ${schema}.inbox_events`)
+    const context = { ...rig.context(schema), deadline: deadlineAfter(systemClock, 8_000) }
+
+    expect(await migrate(context.database, context)).toMatchObject({
+      applied: [],
+      warnings: [like('could not compare')],
+    })
+  })
+
+  test('the fix for a cached sequence also discards the values that sessions have reserved', async () => {
+    const schema = await install()
+    await admin.query(`ALTER SEQUENCE ${schema}.queue_seq CACHE 20`)
+    const [first, second] = [await openSession(), await openSession()]
+    const takeValue = async (session: typeof first) =>
+      Number((await session.query(`SELECT nextval('${schema}.queue_seq') AS n`))[0]?.['n'])
+    await takeValue(first)
+    await takeValue(second)
+
+    await follow(schema, (await checkSchema(schema)).help)
+
+    // The sessions had reserved 1 to 20 and 21 to 40.
+    expect(await takeValue(second)).toBe(41)
+    expect(await takeValue(first)).toBe(42)
+  })
+
+  test("a trigger's fix gives up behind an open write and changes nothing", async () => {
+    const schema = await install()
+    await admin.script(`DROP TRIGGER enqueue ON ${schema}.events;
+      CREATE TRIGGER enqueue AFTER INSERT ON ${schema}.events WHEN (false) EXECUTE FUNCTION ${schema}.enqueue()`)
+    const diagnosis = await checkSchema(schema)
+    await (await openSession()).script(`BEGIN; ${insertEvent(schema)}`)
+
+    await expect(follow(schema, diagnosis.help)).rejects.toThrow('lock timeout')
+    expect(await checkSchema(schema)).toEqual(diagnosis)
+  })
+
+  test('doctor exits with 0 for warnings, and does not report hidden events as deleted', async () => {
+    const schema = await install()
+    await cli(schema, ['migrate'])
+    await admin.script(`${insertEvent(schema)};
+      ALTER TABLE ${schema}.events SET UNLOGGED, ENABLE ROW LEVEL SECURITY;
+      ALTER FUNCTION ${schema}.enqueue SECURITY INVOKER SET search_path = public`)
+    const operator = await rig.createUser('outbox_operator')
+
+    expect((await doctor(schema, operator)).checks['orphans']).toMatchObject({
+      ok: true,
+      text: like('row-level security'),
+    })
+
+    await admin.query(`DELETE FROM ${schema}.queue; DELETE FROM ${schema}.events`)
+    const { code, checks } = await doctor(schema, operator)
+    expect(checks['schema']?.text.split('. Warning: ')).toHaveLength(5)
+    expect(code).toBe(0)
+  })
+
+  test('a meta row that row-level security hides is not reported as missing', async () => {
+    const schema = await install()
+    await admin.query(`ALTER TABLE ${schema}.meta ENABLE ROW LEVEL SECURITY`)
+
+    const { checks } = await doctor(schema, await rig.createUser('outbox_operator'))
+
+    expect(checks['schema']?.text).toMatch(/^row-level security hides the row/)
+    expect(checks['schema']?.text).not.toContain('migrat')
+  })
+})
