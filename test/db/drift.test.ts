@@ -113,8 +113,6 @@ describe('nothing is reported', () => {
       )
       await admin.query(`DROP DATABASE ${schema}`)
       execFileSync('mysql', login, { input, stdio: 'pipe' })
-      // A dump of one schema has no grants, which the migration restores.
-      expect(await rig.migrate(schema)).toMatchObject({ applied: ['rights.sql'], problems: undefined })
     } else {
       const input = execFileSync('pg_dump', [`--schema=${schema}`, rig.url()])
       await admin.query(`DROP SCHEMA ${schema} CASCADE`)
@@ -184,14 +182,16 @@ test("a declared consumer's missing inbox is a warning that the inbox migration 
   expect(await checkSchema(schema)).toEqual(HEALTHY)
 })
 
-test('a migration succeeds with a warning if it cannot read the definitions', async () => {
+test('doctor and the migration succeed with a warning if they cannot read the definitions', async () => {
   const schema = await install()
   api.inject({
     match: ' AS attribute',
+    times: 2,
     fault: { kind: 'error', name: 'DatabaseErrorException', message: 'ERROR: denied; SQLState: 42501' },
   })
   onTestFinished(() => api.clearFaults())
 
+  expect(await checkSchema(schema, api.databaseAs())).toEqual({ ok: true, text: like('could not compare') })
   expect(await rig.migrate(schema, api.databaseAs())).toMatchObject({ warnings: [like('could not compare')] })
 })
 

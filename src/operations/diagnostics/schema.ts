@@ -75,7 +75,7 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
     ...settings.warnings,
     ...placementWarnings,
     ...(change ? [`${change.reason}: ${change.sql}`] : []),
-    ...(definitions.isComplete ? [] : [UNREADABLE_DEFINITIONS]),
+    ...(definitions.isComplete ? [] : [definitions.failure ?? UNREADABLE_DEFINITIONS]),
     ...(await findMissingInbox(context, definitions)),
     ...driftWarnings,
   ]
@@ -115,10 +115,10 @@ function describeFix(fixes: readonly Fix[], schema: string): string {
 /** Returns a warning if consumers are declared but can't record their events in the outbox's schema. */
 async function findMissingInbox(
   context: MigrationContext,
-  { installed }: DefinitionComparison,
+  { installed, failure }: DefinitionComparison,
 ): Promise<readonly string[]> {
   const { database, schema } = context
-  if (installed.has('table inbox_events')) {
+  if (failure !== undefined || installed.has('table inbox_events')) {
     return []
   }
 

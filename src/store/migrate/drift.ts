@@ -14,6 +14,8 @@ export interface DefinitionComparison {
   readonly drift: readonly Drift[]
   /** Whether the user can read the body of every routine and trigger. */
   readonly isComplete: boolean
+  /** The warning to print if the definitions couldn't be read at all. */
+  readonly failure?: string | undefined
 }
 
 /** Compares the definitions of the target's objects, and of any `inbox` next to them, with this release. */
@@ -21,9 +23,17 @@ export async function compareDefinitions(
   target: MigrationTarget,
   inbox: readonly SchemaStatement[],
 ): Promise<DefinitionComparison> {
-  const installed = await readInstalled(target, inbox)
-  const expected = readExpectedDefinitions(target.engine.name)
+  const { context, engine, statements } = withTimeLimit(target)
 
+  let installed: Definitions
+  try {
+    installed = await engine.migration.readDefinitions(context.database, context, [...statements, ...inbox])
+  } catch (error) {
+    const failure = `could not compare the schema's definitions with this release (${getReason(error)})`
+    return { installed: new Map(), drift: [], isComplete: false, failure }
+  }
+
+  const expected = readExpectedDefinitions(engine.name)
   return {
     installed,
     drift: describeDrift(target, inbox, installed, findChanges(expected, installed)),
@@ -34,34 +44,34 @@ export async function compareDefinitions(
 /** Excludes the inbox, which is optional. */
 const isOutboxCode = (key: string): boolean => /^(body|trigger) (?!inbox)/.test(key)
 
+const MAX_WAIT_MS = 20_000
+
+/** Prevents a lock from using up the time that the rest of the command or deployment needs. */
+function withTimeLimit(target: MigrationTarget): MigrationTarget {
+  const { clock, deadline } = target.context
+  const limit = deadlineAfter(clock, Math.min(MAX_WAIT_MS, deadline.remainingMs() / 2))
+  return { ...target, context: { ...target.context, deadline: earlierDeadline(deadline, limit) } }
+}
+
 export interface DriftRepair {
   readonly restored: readonly string[]
   readonly problems: readonly SchemaProblem[]
   readonly warnings: readonly string[]
 }
 
-/** Limits the comparison and its repairs so that a lock can't use up the time that the deployment still needs. */
-const REPAIR_TIMEOUT_MS = 20_000
-
 /**
  * Restores the security and search paths of routines where the engine can do so safely, and reports all other drift.
  * Doesn't throw database errors, because a deployment must not fail on drift.
  */
 export async function repairDrift(target: MigrationTarget, inbox: readonly SchemaStatement[]): Promise<DriftRepair> {
-  const { clock, deadline } = target.context
-  const budget = deadlineAfter(clock, Math.min(REPAIR_TIMEOUT_MS, deadline.remainingMs() / 2))
-  const limitedTarget = { ...target, context: { ...target.context, deadline: earlierDeadline(deadline, budget) } }
-
-  let installed: Definitions
-  try {
-    installed = await readInstalled(limitedTarget, inbox)
-  } catch (error) {
-    const warning = `could not compare the schema's definitions with this release (${getReason(error)}). Migrate again to repeat the comparison`
-    return { restored: [], problems: [], warnings: [warning] }
+  const comparison = await compareDefinitions(target, inbox)
+  if (comparison.failure !== undefined) {
+    return { restored: [], problems: [], warnings: [comparison.failure] }
   }
 
+  const { installed } = comparison
   const changes = findChanges(readExpectedDefinitions(target.engine.name), installed)
-  const { repaired, failure } = await repairRoutines(limitedTarget, changes)
+  const { repaired, failure } = await repairRoutines(withTimeLimit(target), changes)
   const remaining = changes.filter((change) => !repaired.includes(change))
 
   return {
@@ -107,13 +117,6 @@ function getReason(error: unknown): string {
     return error.message
   }
   throw error
-}
-
-function readInstalled(
-  { context, engine, statements }: MigrationTarget,
-  inbox: readonly SchemaStatement[],
-): Promise<Definitions> {
-  return engine.migration.readDefinitions(context.database, context, [...statements, ...inbox])
 }
 
 /** Skips missing objects, which the migration recreates, and keys, which can have a different name. */
