@@ -38,4 +38,20 @@ export const mutantsOfTheMigrator: readonly Mutant[] = [
       { file: 'test/db/postgres/store-migrator.test.ts', test: "isn't modified by an older release's migration" },
     ],
   },
+  {
+    name: 'accept-any-key',
+    breaks: 'doctor passes while a widened inbox key lets duplicates take effect',
+    file: 'src/store/migrate/changed-keys.ts',
+    find: 'value === expectedKey && ',
+    replace: '',
+    killers: [{ file: 'test/db/drift.test.ts', test: 'a widened inbox key fails doctor' }],
+  },
+  {
+    name: 'accept-any-definition',
+    breaks: 'doctor passes while a cached sequence reorders events',
+    file: 'src/store/migrate/drift.ts',
+    find: 'actual === value',
+    replace: 'true',
+    killers: [{ file: 'test/db/drift.test.ts', test: 'the fix for a cached sequence' }],
+  },
 ]

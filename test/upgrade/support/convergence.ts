@@ -162,34 +162,35 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     },
   )
 
-  test.runIf(shouldTestAllReleases).each(Object.keys(schemaVersions) as ReleasedCommit[])(
-    'no definition is reported as changed after an upgrade from release %s or a rollback to it',
-    async (commit) => {
-      const release = await loadRelease(commit)
-      const installers = [
-        async (schema: string) => {
-          await release.migrate(database, context(schema))
-          await release.migrateInbox(database, context(schema))
+  describe.runIf(shouldTestAllReleases).each(['migrator', 'script'])(
+    "after a release's %s has installed it",
+    (installer) => {
+      test.each(Object.keys(schemaVersions) as ReleasedCommit[])(
+        'no definition is reported as changed after an upgrade from %s or a rollback to it',
+        async (commit) => {
+          const release = await loadRelease(commit)
+          const schema = newSchema()
+          const deployRelease = async () => {
+            await release.migrate(database, context(schema))
+            await release.migrateInbox(database, context(schema))
+          }
+
+          if (installer === 'script') {
+            await runScript(release.schemaSql({ schema, engine }))
+            await runScript(release.inboxSql({ schema, engine }))
+          } else {
+            await deployRelease()
+          }
+
+          // A migration that had to repair a routine's attributes would hide the difference from the later checks.
+          expect((await converge(schema)).restored?.join() ?? '').not.toContain('routine')
+          await migrateInbox(database, context(schema))
+          await expectNoDrift(schema)
+
+          await deployRelease()
+          await expectNoDrift(schema)
         },
-        async (schema: string) => {
-          await runScript(release.schemaSql({ schema, engine }))
-          await runScript(release.inboxSql({ schema, engine }))
-        },
-      ]
-
-      for (const installRelease of installers) {
-        const schema = newSchema()
-        await installRelease(schema)
-
-        // A migration that had to repair a routine's attributes would hide the difference from the later checks.
-        expect((await converge(schema)).restored?.join() ?? '').not.toContain('routine')
-        await migrateInbox(database, context(schema))
-        await expectNoDrift(schema)
-
-        await release.migrate(database, context(schema))
-        await release.migrateInbox(database, context(schema))
-        await expectNoDrift(schema)
-      }
+      )
     },
   )
 
