@@ -114,9 +114,9 @@ describe('nothing is reported', () => {
       await admin.query(`DROP DATABASE ${schema}`)
       execFileSync('mysql', login, { input, stdio: 'pipe' })
     } else {
-      const input = execFileSync('pg_dump', [`--schema=${schema}`, rig.url()])
+      const input = execFileSync('pg_dump', ['--format=custom', `--schema=${schema}`, rig.url()])
       await admin.query(`DROP SCHEMA ${schema} CASCADE`)
-      execFileSync('psql', ['--no-psqlrc', rig.url()], { input, stdio: 'pipe' })
+      execFileSync('pg_restore', ['--dbname', rig.url()], { input, stdio: 'pipe' })
     }
 
     await expectNoDrift(schema)
