@@ -16,6 +16,7 @@ import { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { type RunTools, withTools } from '../../../scripts/support/cleanup.js'
+import { runProgram } from '../../../scripts/support/program.js'
 import { reportResults } from '../../../scripts/support/results.js'
 import { runSteps, type Step } from '../../../scripts/support/steps.js'
 import { startLocalStack } from '../../../src/local/stack.js'
@@ -34,8 +35,9 @@ const run = async (
   command: string,
   ...args: readonly string[]
 ) => {
-  const options = { cwd: directory, env: { ...process.env, ...environment }, timeout: 600_000, maxBuffer: 2 ** 26 }
-  await promisify(execFile)(command, args, { ...options, signal: ended.signal })
+  const options = { cwd: directory, env: { ...process.env, ...environment }, limitSeconds: 600, signal: ended.signal }
+  const { code, output } = await runProgram(command, args, options)
+  assert.equal(code, 0, `${command} failed: ${output}`)
 }
 
 interface Example {
