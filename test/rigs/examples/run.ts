@@ -260,7 +260,9 @@ if (selectedNames.includes('spring')) {
 }
 
 await withTools('examples', async (tools) => {
-  tools.atEnd(() => rm(folder, { recursive: true, force: true }))
-  tools.atEnd(() => Promise.resolve(ended.abort()))
+  tools.atEnd(() => {
+    ended.abort()
+    return rm(folder, { recursive: true, force: true, maxRetries: 5 })
+  })
   reportResults(await runSteps('examples', steps))
 })
