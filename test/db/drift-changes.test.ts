@@ -129,6 +129,14 @@ const editTrigger =
     return [`DROP TRIGGER ${name} ON ${table}`, edit(sql), `ALTER TABLE ${table} ENABLE ALWAYS TRIGGER ${name}`]
   }
 
+/** A routine's body is a block, a `RETURN` or a statement that ends with a condition. */
+function editMysqlRoutine(sql: string): string {
+  if (/\bBEGIN\b/.test(sql)) {
+    return sql.replace(/END$/, 'DO 0; END')
+  }
+  return /\bRETURN\s/.test(sql) ? sql.replace(/\bRETURN\s([^]*)/, 'RETURN ($1)') : `${sql} AND TRUE`
+}
+
 const inSchema = (object: string): string =>
   isMysql ? object.replace(' ', ` ${schema}.`) : `FUNCTION ${schema}.${object.replaceAll('outbox.', `${schema}.`)}`
 
@@ -158,10 +166,7 @@ const alterations: Record<string, Record<string, Alteration>> = {
           .replace(/^CREATE (OR REPLACE )?/, 'CREATE OR REPLACE ')
           .replace(/RETURN NEW|true\)/, (code) => (code === 'true)' ? 'false)' : 'RETURN OLD'))
       }
-      const edited =
-        /\bEND$/.test(sql) && /^BEGIN/m.test(sql)
-          ? sql.replace(/END$/, 'DO 0; END')
-          : sql.replace(/\bRETURN\s([^]*)/, 'RETURN ($1)')
+      const edited = editMysqlRoutine(sql)
       return [
         `DROP ${inSchema(object)}`,
         edited.replaceAll('outbox.', `${schema}.`).replaceAll("'outbox'", `'${schema}'`),

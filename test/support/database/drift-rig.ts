@@ -69,14 +69,14 @@ export async function startDriftRig() {
 
     /** Runs every statement and command that the advice lists, one at a time. */
     follow: async (schema: string, advice: string | undefined) => {
-      const fixes = advice
-        ?.split('. Warning: ')
+      const fixes = (advice ?? '')
+        .split('. Warning: ')
         .flatMap((part) => /as the owner of the outbox, run (.*)/.exec(part)?.[1] ?? [])
       expect(fixes).not.toEqual([])
 
       const session = await connect(url())
       try {
-        for (const step of fixes?.join('; ').match(/(?:(\$\w*\$).*?\1|[^;])+/g) ?? []) {
+        for (const step of fixes.join('; ').match(/(?:(\$\w*\$).*?\1|[^;])+/g) ?? []) {
           if (step.trim() === `outbox migrate --schema ${schema}`) {
             expect(await cli(schema, ['migrate'])).toMatchObject({ code: 0 })
           } else {
