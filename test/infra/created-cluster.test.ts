@@ -169,7 +169,7 @@ describe('the engine version of a cluster that the stack creates', () => {
     const notices = Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('Support for'))
 
     expect(notices.map(({ entry }) => entry.data)).toEqual(
-      patterns.map((pattern): unknown => expect.stringMatching(pattern)),
+      patterns.map((pattern) => expect.stringMatching(pattern) as string),
     )
   })
 
