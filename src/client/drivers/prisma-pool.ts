@@ -24,6 +24,7 @@ interface PgPool {
 }
 
 const watchedAdapters = processWide('prisma-adapters', () => new WeakSet<object>())
+const watchedPools = processWide('prisma-pools', () => new WeakSet<object>())
 
 /** Like `watchPrismaPool`, but doesn't trigger a proxy that creates its client on first use. */
 export function watchPrismaPoolIfCreated(database: unknown): void {
@@ -57,6 +58,12 @@ export function watchPrismaPool(client: unknown): void {
 }
 
 function watchPool(pool: PgPool): void {
+  // Multiple adapters can share a pool, for example if an app creates a client per request or tenant.
+  if (watchedPools.has(pool)) {
+    return
+  }
+
+  watchedPools.add(pool)
   for (const client of pool._clients ?? []) {
     watchRollbacks(client)
   }

@@ -315,6 +315,15 @@ describe("Prisma's pool", () => {
     await expectClosedAfterDroppedRollback(pool)
   })
 
+  test('gets one listener if multiple adapters share it', () => {
+    const { pool } = setUpPrisma()
+
+    onPrisma.createInbox({ consumer, database: setUpPrisma({ externalPool: pool }).prisma })
+    onPrisma.createInbox({ consumer, database: setUpPrisma({ externalPool: pool }).prisma })
+
+    expect(pool.listenerCount('connect')).toBe(1)
+  })
+
   test('is watched if Prisma connects after the inbox is created', async () => {
     const { pool, adapter, prisma } = setUpPrisma()
 
