@@ -21,6 +21,8 @@ interface PgClient {
 interface Watch {
   watchers: number
   pendingRollbacks: number
+  /** Removes this state and, unless other code has replaced it since, the wrapper. */
+  unwrap(): void
 }
 
 /** The state is stored on the client because a tracing proxy can give the same client a new identity on every read. */
@@ -77,7 +79,13 @@ export function watchRollbacks(client: unknown): () => void {
 
   const watch = findWatch(client) ?? wrapQuery(client)
   watch.watchers += 1
-  return () => (watch.watchers -= 1)
+  return () => {
+    watch.watchers -= 1
+    // Wrap anew for each transaction because an app can replace `query` on every checkout, and a test can spy on it.
+    if (watch.watchers === 0) {
+      watch.unwrap()
+    }
+  }
 }
 
 /** Closes a watched client whose library has stopped waiting for a rollback. */
@@ -102,8 +110,22 @@ function findWatch(client: unknown): Watch | undefined {
 }
 
 function wrapQuery(client: PgClient): Watch {
-  const watch: Watch = { watchers: 0, pendingRollbacks: 0 }
-  const ownQuery = Object.getOwnPropertyDescriptor(client, 'query')?.value as Query | undefined
+  const descriptor = Object.getOwnPropertyDescriptor(client, 'query')
+  const ownQuery = descriptor?.value as Query | undefined
+
+  const unwrap = (): void => {
+    Reflect.deleteProperty(client, WATCH)
+    if (Object.getOwnPropertyDescriptor(client, 'query')?.value !== query) {
+      return
+    }
+
+    if (descriptor === undefined) {
+      Reflect.deleteProperty(client, 'query')
+    } else {
+      Reflect.defineProperty(client, 'query', descriptor)
+    }
+  }
+  const watch: Watch = { watchers: 0, pendingRollbacks: 0, unwrap }
 
   const query: Query = function (...args) {
     // Look up the inherited method each time because instrumentation can replace it later.

@@ -200,6 +200,28 @@ describe('a single connection', () => {
     )
   })
 
+  test("keeps a test's spy on its query method", async () => {
+    const client = await connect()
+    const spy = vi.spyOn(client, 'query')
+
+    await onDrizzle.createInbox({ consumer, database: drizzle(client) }).handle('spy', () => Promise.resolve())
+
+    expect(Reflect.get(client, 'query')).toBe(spy)
+  })
+
+  test('is watched again after the app restores its query method', async () => {
+    const client = await connect()
+    const query = client.query.bind(client)
+    const stopWatching = watchRollbacks(client)
+    client.query = query
+    stopWatching()
+
+    watchRollbacks(client)
+    await dropRollback(client)
+
+    await expect(client.query('SELECT 1')).rejects.toThrow(CLOSED)
+  })
+
   test("isn't modified if it has no query_timeout", async () => {
     const client = await connect(server.login)
 

@@ -43,8 +43,8 @@ export const mutantsOfQueryTimeouts: readonly Mutant[] = [
     name: 'watch-the-services-transactions',
     breaks: "the inbox closes a single connection during the service's own transaction",
     file: QUERY_TIMEOUT,
-    find: 'watch.watchers > 0',
-    replace: 'true',
+    find: 'watch.watchers -= 1',
+    replace: '',
     killers: [{ file: TESTS, test: "stays open if a rollback times out in the service's own transaction" }],
   },
   {
