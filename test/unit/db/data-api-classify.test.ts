@@ -375,6 +375,14 @@ describe('Data API error messages', () => {
     },
   )
 
+  test("a duplicate value that resembles a syntax error's quote doesn't hide the key's name", () => {
+    const message = "Duplicate entry 'cafe near 'Central'' for key 'shops.name'; Error code: 1062; SQLState: 23000"
+
+    expect(formatMessage(createError('DatabaseErrorException', message))).toBe(
+      "DatabaseErrorException 23000: Duplicate entry for key 'shops.name'",
+    )
+  })
+
   test.each([
     ["No stock near 'Berlin'", '45000'],
     ['syntax error at or near "SELEKT"', '42601'],
