@@ -17,7 +17,21 @@ const STRING_START = { postgres: /^([eE]?'|\$\D[^]*\$$|\$\$)/, mysql: /^['"]/ }
 /** Matches the code of a statement that is empty or invalid because it has the other engine's kind of comment. */
 const MISREAD = { postgres: /^[( ]*(#|$)/, mysql: /^[( ]*- -|\* \// }
 
+/** Multiple checks read each statement in turn, and tokenizing a long one is slow. */
+const lastReadings = new Map<Dialect, { readonly sql: string; readonly reading: Reading }>()
+
 export function readSql(sql: string, dialect: Dialect): Reading {
+  const last = lastReadings.get(dialect)
+  if (last?.sql === sql) {
+    return last.reading
+  }
+
+  const reading = buildReading(sql, dialect)
+  lastReadings.set(dialect, { sql, reading })
+  return reading
+}
+
+function buildReading(sql: string, dialect: Dialect): Reading {
   const tokens =
     dialect === 'mysql' ? tokenizeMysql(sql) : tokenizePostgres(sql).map(({ start, end }) => sql.slice(start, end))
   const codeTokens = tokens.map((token) => (STRING_START[dialect].test(token) ? "''" : token))

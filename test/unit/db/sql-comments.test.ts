@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { logEvents } from '../../../src/core/model/run-log.js'
 import { CallbackRun } from '../../../src/db/data-api/callback-run.js'
 import { RestartTracker } from '../../../src/db/data-api/restarts.js'
-import type { Dialect } from '../../../src/db/data-api/sql-code.js'
+import { readSql, type Dialect } from '../../../src/db/data-api/sql-code.js'
 import * as kind from '../../../src/db/data-api/statement-kind.js'
 import { endsWithSemicolon, parseSqlText } from '../../../src/db/mysql2/sql-text.js'
 
@@ -164,4 +164,11 @@ describe("MySQL's two dashes", () => {
   it.each(['SELECT n--2;', 'SELECT n; --'])("don't hide the final semicolon of %j", (sql) => {
     expect(endsWithSemicolon(sql)).toBe(true)
   })
+})
+
+it('tokenizes a statement once for consecutive checks', () => {
+  const reading = readSql('SELECT 1 # 2', 'postgres')
+
+  expect(readSql('SELECT 1 # 2', 'mysql').text).toBe('SELECT 1')
+  expect(readSql('SELECT 1 # 2', 'postgres')).toBe(reading)
 })
