@@ -335,11 +335,15 @@ describe.runIf(!isMysql)('on PostgreSQL', () => {
 
   test('a meta row that row-level security hides is not reported as missing', async () => {
     const schema = await install()
-    await admin.query(`ALTER TABLE ${schema}.meta ENABLE ROW LEVEL SECURITY`)
+    await admin.query(`ALTER TABLE ${schema}.meta ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY`)
+    const operator = await rig.createUser('outbox_operator')
 
-    const { checks } = await doctor(schema, await rig.createUser('outbox_operator'))
+    const { checks } = await doctor(schema, operator)
 
     expect(checks['schema']?.text).toMatch(/^row-level security hides the row/)
     expect(checks['schema']?.text).not.toContain('migrat')
+
+    await follow(schema, checks['schema']?.text)
+    expect((await doctor(schema, operator)).code).toBe(0)
   })
 })

@@ -11,7 +11,7 @@ export async function readMeta(executor: SqlExecutor, schema: string, options?: 
   if (row === undefined && (await migration.hasRowSecurity?.(executor, `${quoted(schema)}.meta`, options))) {
     throw new SchemaError(
       `row-level security hides the row of the meta table in schema "${schema}" from this user: ` +
-        `add policies that allow every row, or run outbox doctor --schema ${schema} as the owner of the outbox to get the SQL that disables it`,
+        `add policies that allow every row, or as the owner of the outbox, run ALTER TABLE ${quoted(schema)}.meta DISABLE ROW LEVEL SECURITY`,
     )
   }
   if (row === undefined) {
