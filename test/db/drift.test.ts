@@ -216,6 +216,26 @@ describe.runIf(isMysql)('on MySQL', () => {
     ).toEqual([{ is_match: 0 }])
   })
 
+  test('the fix restores an inbox key that a surrogate replaced, and reads each record only a few times', async () => {
+    const schema = await install()
+    const table = `${schema}.inbox_events`
+    await admin.query(`ALTER TABLE ${table} DROP PRIMARY KEY, ADD id BIGINT AUTO_INCREMENT PRIMARY KEY`)
+    await admin.query(`INSERT INTO ${table} (consumer, event_id, handled_at)
+      WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 500)
+      SELECT 'stock', n % 400, NOW() - INTERVAL n SECOND FROM numbers`)
+    const { help = '' } = await checkSchema(schema)
+
+    // Comparing every pair of the 500 records would examine over 100,000 rows.
+    const session = await openSession()
+    await session.query(/DELETE [^;]*/.exec(help)?.[0] ?? '')
+    const reads = await session.query("SHOW SESSION STATUS LIKE 'Handler_read%'")
+    expect(reads.reduce((sum, row) => sum + Number(row['Value']), 0)).toBeLessThan(10_000)
+
+    await follow(schema, help)
+    expect(await checkSchema(schema)).toEqual(HEALTHY)
+    expect(await admin.query(`SELECT id FROM ${table}`)).toHaveLength(400)
+  })
+
   test("the migration only warns about a routine's security", async () => {
     const schema = await install()
     await admin.query(`ALTER FUNCTION ${schema}.write_events SQL SECURITY INVOKER`)

@@ -28,11 +28,20 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
 
   const dropPrimaryKey = installed.has(`primary key ${table}`) ? 'DROP PRIMARY KEY, ' : ''
   const replace = isPrimary ? `${dropPrimaryKey}ADD PRIMARY KEY` : `DROP KEY ${name}, ADD UNIQUE KEY ${name}`
+  const columns = definition.slice(1, -1)
+
+  // An AUTO_INCREMENT column that a tool added as the primary key must stay indexed.
+  const counter = installed.get(`counter ${table}`)
+  const shouldIndexCounter = isPrimary && counter !== undefined && !columns.split(', ').includes(counter)
+  const indexCounter = shouldIndexCounter ? `, ADD KEY (\`${counter.replaceAll('`', '``')}\`)` : ''
+
+  // Without the key, a self-join would compare every pair of a consumer's records.
+  const newestDuplicates = `SELECT ${columns}, MAX(handled_at) AS handled_at FROM ${qualifiedTable} GROUP BY ${columns} HAVING COUNT(*) > 1`
   // A DELETE can only target an alias if the connection has a default database.
-  const deleteDuplicates = `DELETE ${qualifiedTable} FROM ${qualifiedTable} JOIN ${qualifiedTable} later ON ${buildDuplicateCondition(key, table, 'later')}`
+  const deleteDuplicates = `DELETE ${qualifiedTable} FROM ${qualifiedTable} STRAIGHT_JOIN (${newestDuplicates}) later ON ${buildDuplicateCondition(key, table, 'later')}`
   return [
     SHORT_LOCK_WAIT,
     ...(table.startsWith('inbox') ? [deleteDuplicates] : []),
-    `ALTER TABLE ${qualifiedTable} ${replace} ${definition}, LOCK=NONE`,
+    `ALTER TABLE ${qualifiedTable} ${replace} ${definition}${indexCounter}, LOCK=NONE`,
   ]
 }

@@ -22,6 +22,10 @@ const buildDefinitionsSql = (names: string): string => `
   FROM information_schema.columns c
   WHERE c.table_schema = :schema AND c.table_name IN (${names}) AND c.column_name = 'replay_id'
   UNION ALL
+  ${select("'counter'", ['c.table_name'], 'c.column_name')}
+  FROM information_schema.columns c
+  WHERE c.table_schema = :schema AND c.table_name IN (${names}) AND c.extra LIKE '%auto_increment%'
+  UNION ALL
   ${select("'index'", ['i.table_name', "'.'", 'i.index_name'], keyColumns)}
   FROM information_schema.statistics i
   WHERE i.table_schema = :schema AND i.table_name IN (${names})

@@ -9,6 +9,7 @@ import type { IndexDefinition } from './statements.js'
  * | --- | --- |
  * | `table <name>` | `partitioned`, or else empty |
  * | `inbox <table>` | Empty. It exists if the table has the inbox's `replay_id` column. |
+ * | `counter <table>` | The name of a MySQL table's `AUTO_INCREMENT` column |
  * | `primary key <table>`, `index <table>.<name>` | See `describeKey`. |
  * | `primary key name <table>` | The name of the constraint |
  * | `trigger <table>.<name>` | On PostgreSQL, the statement that creates it. On MySQL, its event and a hash of its body. |
