@@ -323,6 +323,22 @@ describe.runIf(!isMysql)('on PostgreSQL', () => {
     expect(await takeValue(first)).toBe(42)
   })
 
+  test('doctor still fails if the fix for a key timed out after building the new index', async () => {
+    const schema = await install()
+    const table = `${schema}.inbox_events`
+    await admin.query(`ALTER TABLE ${table} DROP CONSTRAINT inbox_events_pkey, ADD PRIMARY KEY (event_id)`)
+    const diagnosis = await checkSchema(schema)
+    const report = await openSession()
+    await report.script(`BEGIN; LOCK TABLE ${table} IN ACCESS SHARE MODE`)
+
+    await expect(follow(schema, diagnosis.help)).rejects.toThrow('lock timeout')
+    expect(await checkSchema(schema)).toEqual(diagnosis)
+
+    await report.query('COMMIT')
+    await follow(schema, diagnosis.help)
+    expect(await checkSchema(schema)).toEqual(HEALTHY)
+  })
+
   test("a trigger's fix gives up behind an open write and changes nothing", async () => {
     const schema = await install()
     await admin.script(`DROP TRIGGER enqueue ON ${schema}.events;

@@ -17,8 +17,10 @@ export function findChangedKeys(
     }
 
     // Any index that rejects the same rows keeps the guarantee, such as a unique index next to a surrogate primary key.
+    // A `_restored` index doesn't count. It's left by an unfinished fix, so the old key may still reject valid rows.
+    const isSubstitute = (other: string): boolean => other.startsWith(`index ${table}.`) && !other.endsWith('_restored')
     const isEnforced = [...installed].some(
-      ([other, value]) => value === expectedKey && (other === entry || other.startsWith(`index ${table}.`)),
+      ([other, value]) => value === expectedKey && (other === entry || isSubstitute(other)),
     )
     const isPartitioned = installed.get(`table ${table}`) === 'partitioned'
     return isEnforced ? [] : [{ ...key, expected: expectedKey, actual, isPartitioned }]
