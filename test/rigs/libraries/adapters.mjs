@@ -1,11 +1,10 @@
 // Opens each library with a pool of two. This file runs in a service's folder, where only that library is installed.
-const url = process.env.DATABASE_URL
-export const isMysql = url.startsWith('mysql')
-
 const load = (name) => import(name).then((module) => ({ ...module.default, ...module }))
-const pgPool = async () => new (await load('pg')).Pool({ connectionString: url, max: 2 })
-const mysqlPool = async (name = 'mysql2/promise') => (await load(name)).createPool({ uri: url, connectionLimit: 2 })
-const postgresJs = async () => (await load('postgres')).default(url, { max: 2, onnotice() {} })
+const pgPool = async ({ url, pgOptions }) =>
+  new (await load('pg')).Pool({ connectionString: url, max: 2, ...pgOptions })
+const mysqlPool = async ({ url }, name = 'mysql2/promise') =>
+  (await load(name)).createPool({ uri: url, connectionLimit: 2 })
+const postgresJs = async ({ url }) => (await load('postgres')).default(url, { max: 2, onnotice() {} })
 
 const createManualTransaction = (connect) => async (work) => {
   const tx = await connect()
@@ -26,77 +25,95 @@ const nestByTransaction = (tx, work) => tx.transaction(work)
 async function openDrizzle(part, client, version) {
   const [{ drizzle }, { sql }] = [await load(`drizzle-orm/${part}`), await load('drizzle-orm')]
   const database = version.startsWith('0.') ? drizzle(client) : drizzle({ client })
-  return { entry: 'drizzle', database, run: (tx, text) => tx.execute(sql.raw(text)), nest: nestByTransaction }
+  return {
+    entry: 'drizzle',
+    database,
+    run: (tx, text) => tx.execute(sql.raw(text)),
+    nest: nestByTransaction,
+    close: () => client.end(),
+  }
 }
 
-/**
- * The defaults are `sql` for `entry`, `database.transaction(work)` for `begin`, and `tx.query(sql)` for `run`. Only a
- * library with nested transactions has `nest`.
- */
-export const adapters = {
-  async pg() {
-    const database = await pgPool()
-    return { entry: 'pg', database, begin: createManualTransaction(() => database.connect()) }
+/** `openLibrary` adds the defaults. Only a library with nested transactions has `nest`. */
+const adapters = {
+  async pg(options) {
+    const database = await pgPool(options)
+    const begin = createManualTransaction(() => database.connect())
+    return { entry: 'pg', database, begin, close: () => database.end() }
   },
-  async mysql2() {
-    const database = await mysqlPool()
-    return { entry: 'mysql2', database, begin: createManualTransaction(() => database.getConnection()) }
+  async mysql2(options) {
+    const database = await mysqlPool(options)
+    const begin = createManualTransaction(() => database.getConnection())
+    return { entry: 'mysql2', database, begin, close: () => database.end() }
   },
-  async postgres() {
-    const database = await postgresJs()
+  async postgres(options) {
+    const database = await postgresJs(options)
     return {
       database,
       begin: (work) => database.begin(work),
       run: (tx, sql) => tx.unsafe(sql),
       nest: (tx, work) => tx.savepoint(work),
+      close: () => database.end({ timeout: 0 }),
     }
   },
-  drizzle: async (version) =>
-    openDrizzle(isMysql ? 'mysql2' : 'node-postgres', await (isMysql ? mysqlPool() : pgPool()), version),
-  'drizzle-on-postgres-js': async (version) => openDrizzle('postgres-js', await postgresJs(), version),
-  async kysely() {
+  drizzle: async (options) =>
+    options.isMysql
+      ? openDrizzle('mysql2', await mysqlPool(options), options.version)
+      : openDrizzle('node-postgres', await pgPool(options), options.version),
+  'drizzle-on-postgres-js': async (options) => openDrizzle('postgres-js', await postgresJs(options), options.version),
+  async kysely(options) {
     const { Kysely, MysqlDialect, PostgresDialect, sql } = await load('kysely')
-    const dialect = isMysql
-      ? new MysqlDialect({ pool: await mysqlPool('mysql2') })
-      : new PostgresDialect({ pool: await pgPool() })
+    const dialect = options.isMysql
+      ? new MysqlDialect({ pool: await mysqlPool(options, 'mysql2') })
+      : new PostgresDialect({ pool: await pgPool(options) })
     const database = new Kysely({ dialect })
     const begin = (work) => database.transaction().execute(work)
     return { entry: 'kysely', database, begin, run: (tx, text) => sql.raw(text).execute(tx) }
   },
-  async knex() {
-    const options = { client: isMysql ? 'mysql2' : 'pg', connection: url, pool: { min: 0, max: 2 }, log: { warn() {} } }
-    return { database: (await load('knex')).default(options), run: (tx, sql) => tx.raw(sql), nest: nestByTransaction }
+  async knex({ url, isMysql, pgOptions }) {
+    const database = (await load('knex')).default({
+      client: isMysql ? 'mysql2' : 'pg',
+      connection: pgOptions === undefined ? url : { connectionString: url, ...pgOptions },
+      pool: { min: 0, max: 2 },
+      log: { warn() {} },
+    })
+    return { database, run: (tx, sql) => tx.raw(sql), nest: nestByTransaction }
   },
-  async sequelize() {
-    const database = new (await load('sequelize')).Sequelize(url, { logging: false, pool: { min: 0, max: 2 } })
+  async sequelize({ url, pgOptions }) {
+    const options = { logging: false, pool: { min: 0, max: 2 }, dialectOptions: { ...pgOptions } }
+    const database = new (await load('sequelize')).Sequelize(url, options)
     return {
       database,
       run: (transaction, sql) => database.query(sql, { transaction }),
       nest: (transaction, work) => database.transaction({ transaction }, work),
+      close: () => database.close(),
     }
   },
-  async typeorm() {
-    const source = new (await load('typeorm')).DataSource({ type: isMysql ? 'mysql' : 'postgres', url, poolSize: 2 })
+  async typeorm({ url, isMysql, pgOptions }) {
+    const { DataSource } = await load('typeorm')
+    const source = new DataSource({ type: isMysql ? 'mysql' : 'postgres', url, poolSize: 2, extra: pgOptions })
     return { database: await source.initialize(), nest: nestByTransaction }
   },
-  async 'mikro-orm'() {
+  async 'mikro-orm'({ url, isMysql, pgOptions }) {
     const { MikroORM } = await load(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql')
     const { EntitySchema } = await load('@mikro-orm/core')
     const entities = [new EntitySchema({ name: 'Effect', properties: { id: { type: 'string', primary: true } } })]
-    const { em: database } = await MikroORM.init({ clientUrl: url, entities, pool: { min: 0, max: 2 }, logger() {} })
+    const pool = { min: 0, max: 2 }
+    const orm = await MikroORM.init({ clientUrl: url, entities, pool, driverOptions: { ...pgOptions }, logger() {} })
     return {
-      database,
-      begin: (work) => database.fork().transactional(work),
+      database: orm.em,
+      begin: (work) => orm.em.fork().transactional(work),
       run: (em, sql) => em.execute(sql),
       nest: (em, work) => em.transactional(work),
+      close: () => orm.close(true),
     }
   },
-  async prisma(version) {
+  async prisma({ url, version, isMysql, pgOptions }) {
     const { hostname: host, port, username: user, password, pathname } = new URL(url)
     const connectionOptions = { host, port: Number(port), user, password, database: pathname.slice(1) }
     const adapter = isMysql
       ? new (await load('@prisma/adapter-mariadb')).PrismaMariaDb({ ...connectionOptions, connectionLimit: 2 })
-      : new (await load('@prisma/adapter-pg')).PrismaPg({ ...connectionOptions, max: 2 })
+      : new (await load('@prisma/adapter-pg')).PrismaPg({ ...connectionOptions, max: 2, ...pgOptions })
     const { PrismaClient } = await load(`./${isMysql ? 'mysql' : 'postgresql'}/index.js`)
     // Prisma's own limit of five seconds would hide a connection that the inbox does not get back.
     const database = new PrismaClient({ adapter, transactionOptions: { maxWait: 60_000, timeout: 60_000 } })
@@ -106,9 +123,10 @@ export const adapters = {
       begin: (work) => database.$transaction(work),
       run: (tx, sql) => tx.$executeRawUnsafe(sql),
       nest: version.startsWith('6.') ? undefined : (tx, work) => tx.$transaction(work),
+      close: () => database.$disconnect(),
     }
   },
-  async 'prisma-8'() {
+  async 'prisma-8'({ url }) {
     const { defineContract, postgres18, postgresDriver } = await load('@prisma/orm-postgres/contract-builder')
     const contract = defineContract({ requiredCapabilities: [...postgres18, ...postgresDriver] }, () => ({
       models: {},
@@ -120,6 +138,23 @@ export const adapters = {
       database,
       run: (tx, sql) => tx.execute(buildPlan(tx, sql).build()),
       nest: nestByTransaction,
+      close: () => database.close(),
     }
   },
+}
+
+/** `queryTimeoutMs` sets `query_timeout` if the library connects using `pg`. */
+export async function openLibrary(adapter, { url, version, queryTimeoutMs }) {
+  const isMysql = url.startsWith('mysql')
+  const pgOptions = isMysql || queryTimeoutMs === undefined ? undefined : { query_timeout: queryTimeoutMs }
+  const library = await adapters[adapter]({ url, version, isMysql, pgOptions })
+
+  const { database } = library
+  return {
+    entry: 'sql',
+    begin: (work) => database.transaction(work),
+    run: (tx, sql) => tx.query(sql),
+    close: () => database.destroy(),
+    ...library,
+  }
 }

@@ -2,9 +2,11 @@
 // line of JSON. run.ts then counts the effects and events independently of the library under test.
 import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import { adapters, isMysql } from './adapters.mjs'
+import { openLibrary } from './adapters.mjs'
 
 const [adapter, version] = process.argv.slice(2)
+const url = process.env.DATABASE_URL
+const isMysql = url.startsWith('mysql')
 const REMAINING_MS = 600_000
 /** A library needs less than this to roll back and release a connection. */
 const ROLLBACK_MS = 200
@@ -181,8 +183,7 @@ const checks = {
 }
 
 async function runCheck(check, id) {
-  const { entry = 'sql', database, nest, ...overrides } = await adapters[adapter](version)
-  const { begin = (work) => database.transaction(work), run = (tx, sql) => tx.query(sql) } = overrides
+  const { entry, database, begin, run, nest } = await openLibrary(adapter, { url, version })
 
   const { createInbox, createOutbox } = await import(`aurora-outbox-relay/${entry}`)
   const inbox = createInbox({ consumer: 'contract', database })
