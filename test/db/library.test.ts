@@ -1,76 +1,85 @@
-import fc from 'fast-check'
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { PlanDatabase } from '../support/library/database.js'
-import { createPlanDrivers, type Driver } from '../support/library/drivers.js'
-import { earlyEndPlans, plans, restartPlans, type Plan } from '../support/library/plans.js'
+import { limits } from '../support/library/limits.js'
+import { readOutcome } from '../support/library/outcome.js'
 import { play } from '../support/library/player.js'
 import { brokenRules, describeCall } from '../support/library/rules.js'
+import { createDrivers, listSuites, type Suite } from '../support/library/suites.js'
 
 // Runs generated service and consumer transactions through each driver. See docs/contributing/testing.md.
 
 const database = await PlanDatabase.start()
-const drivers = await createPlanDrivers(database)
+const drivers = await createDrivers(database, process.env['OUTBOX_LIBRARY_RELEASE'])
 
-const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
-const planCount = Number(process.env['OUTBOX_LIBRARY_PLANS'] ?? 500)
-const shrinkMs = Number(process.env['OUTBOX_MODEL_SHRINK_SECONDS'] ?? 120) * 1000
-/** The number of additional plans that end their transaction early, per ordinary plan. */
-const EARLY_END_SHARE = 0.25
-
-for (const [index, driver] of drivers.entries()) {
-  // Each driver gets different plans.
-  const driverSeed = seed + index
-  const numRuns = Math.ceil(planCount * driver.share)
-  const timeout = shrinkMs + 30_000 + numRuns * 1_000
-
-  test(
-    `random transactions satisfy the writer's and inbox's invariants with ${driver.name} (OUTBOX_SEED=${seed})`,
-    { timeout },
-    () => expectRulesHold(driver, plans, { seed: driverSeed, numRuns }),
-  )
-
-  // A joined transaction always belongs to the caller.
-  if (driver.name !== 'joinTransaction') {
-    const ownedPlans = driver.name === '/data-api' ? earlyEndPlans : earlyEndPlans.map(toConsumerPlan)
-    test(
-      `random transactions that end early are never repeated with ${driver.name} (OUTBOX_SEED=${seed})`,
-      { timeout },
-      () => expectRulesHold(driver, ownedPlans, { seed: driverSeed, numRuns: Math.ceil(numRuns * EARLY_END_SHARE) }),
-    )
-  }
-
-  // No other driver retries a transaction that its callback restarted.
-  if (driver.name === '/data-api') {
-    test(
-      `random transactions that restart are retried only if nothing was stored (OUTBOX_SEED=${seed})`,
-      { timeout },
-      () => expectRulesHold(driver, restartPlans, { seed: driverSeed, numRuns }),
-    )
-  }
-}
-
-/** With other libraries, we only own the inbox's transaction, and we can't stop a COMMIT after an ignored error. */
-function toConsumerPlan(plan: Plan): Plan {
-  return { ...plan, role: 'consumer', catchesErrors: false }
-}
-
-async function expectRulesHold(
-  driver: Driver,
-  arbitraryPlans: fc.Arbitrary<Plan>,
-  options: { readonly seed: number; readonly numRuns: number },
-): Promise<void> {
-  let shrinkUntilMs = Infinity
-  const property = fc.asyncProperty(arbitraryPlans, async (plan) => {
-    if (Date.now() > shrinkUntilMs) {
-      return
-    }
+function expectRulesHold({ driver, checkPlans }: Suite): Promise<void> {
+  return checkPlans(async (plan) => {
     const calls = await play(database, driver, plan)
-    const violations = brokenRules(calls)
-    if (violations.length > 0) {
-      shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
-    }
 
-    expect(violations, calls.map(describeCall).join('\n')).toEqual([])
+    expect(brokenRules(calls), calls.map(describeCall).join('\n')).toEqual([])
   })
-  await fc.assert(property, { ...options, plugins: [fc.unbiased()], includeErrorInReport: true })
 }
+
+for (const suite of listSuites(drivers, 'ordinary')) {
+  test(
+    `random transactions satisfy the writer's and inbox's invariants with ${suite.label}`,
+    { timeout: suite.timeout },
+    () => expectRulesHold(suite),
+  )
+}
+
+for (const suite of listSuites(drivers, 'overlapping')) {
+  test(
+    `random transactions that don't await each call are stored whole with ${suite.label}`,
+    { timeout: suite.timeout },
+    () => expectRulesHold(suite),
+  )
+}
+
+for (const suite of listSuites(drivers, 'timeout')) {
+  test(
+    `random transactions whose client gives up never commit a failed attempt with ${suite.label}`,
+    { timeout: suite.timeout },
+    () => expectRulesHold(suite),
+  )
+}
+
+for (const suite of listSuites(drivers, 'early end')) {
+  test(`random transactions that end early are never repeated with ${suite.label}`, { timeout: suite.timeout }, () =>
+    expectRulesHold(suite),
+  )
+}
+
+for (const suite of listSuites(drivers, 'restart')) {
+  test(
+    `random transactions that restart are retried only if nothing was stored with ${suite.label}`,
+    { timeout: suite.timeout },
+    () => expectRulesHold(suite),
+  )
+}
+
+for (const suite of listSuites(drivers, 'outside events')) {
+  test(
+    `random reruns that have lost their outside events are stopped with ${suite.label}`,
+    { timeout: suite.timeout },
+    () => expectRulesHold(suite),
+  )
+}
+
+// The rules allow more than one outcome for some reruns, so they alone wouldn't show that a comment made a difference.
+for (const family of ['outside events', 'restart'] as const) {
+  for (const { driver, label, timeout, checkPlans } of listSuites(drivers, family, 0.25)) {
+    test(`comments and strings don't change the outcome of a rerun (${family}) with ${label}`, { timeout }, () =>
+      checkPlans(async (plan) => {
+        const decorated = await readOutcome(await play(database, driver, plan))
+        const plain = await readOutcome(await play(database, driver, { ...plan, comment: undefined, text: '' }))
+
+        expect(decorated.calls).toEqual(plain.calls)
+      }),
+    )
+  }
+}
+
+test.for(Object.entries(limits))('the manual states the %s limit', ([, { page, text }]) => {
+  expect(readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8')).toContain(text)
+})

@@ -23,6 +23,8 @@ export interface Library {
   /** Defaults to the `latest` tag. */
   readonly newest?: string
   readonly gaps?: readonly Gap[]
+  /** Whether the stage runs the randomized library test on its newest version. Regular CI covers the other libraries. */
+  readonly runsPlans?: boolean
 }
 
 /** With these versions, the checks must find an effect that was committed twice. */
@@ -48,6 +50,7 @@ export const libraries: readonly Library[] = [
     packages: ['postgres'],
     oldest: '3.4.0',
     failed: ['3.4.12'],
+    runsPlans: true,
     gaps: [
       {
         versions: '3',
@@ -66,14 +69,15 @@ export const libraries: readonly Library[] = [
     oldest: '0.36.0',
   },
   { row: 'Kysely', adapter: 'kysely', packages: ['kysely'], oldest: '0.27.0', failed: ['0.28.8', '0.28.17', '0.29.7'] },
-  { row: 'Knex', adapter: 'knex', packages: ['knex'], oldest: '2.4.0' },
-  { row: 'Sequelize', adapter: 'sequelize', packages: ['sequelize'], oldest: '6.32.0' },
-  { row: 'TypeORM', adapter: 'typeorm', packages: ['typeorm'], oldest: '0.3.17' },
+  { row: 'Knex', adapter: 'knex', packages: ['knex'], oldest: '2.4.0', runsPlans: true },
+  { row: 'Sequelize', adapter: 'sequelize', packages: ['sequelize'], oldest: '6.32.0', runsPlans: true },
+  { row: 'TypeORM', adapter: 'typeorm', packages: ['typeorm'], oldest: '0.3.17', runsPlans: true },
   {
     row: 'MikroORM',
     adapter: 'mikro-orm',
     packages: ['@mikro-orm/core', '@mikro-orm/postgresql', '@mikro-orm/mysql'],
     oldest: '5.9.0',
+    runsPlans: true,
     failed: ['7.0.6', '7.0.17', '7.1.7'],
     // These versions only failed on PostgreSQL, and some registries don't have their MySQL package.
     exceptions: { '7.0.6': mikroOrmOnPostgres, '7.1.7': mikroOrmOnPostgres },
@@ -84,6 +88,7 @@ export const libraries: readonly Library[] = [
     packages: ['prisma', '@prisma/client', '@prisma/adapter-pg', '@prisma/adapter-mariadb'],
     oldest: '6.16.1',
     newest: '7',
+    runsPlans: true,
   },
   {
     row: 'Prisma 8',
@@ -92,6 +97,7 @@ export const libraries: readonly Library[] = [
     drivers: ['pg'],
     engines: ['postgres'],
     oldest: '8.0.1',
+    runsPlans: true,
   },
 ]
 

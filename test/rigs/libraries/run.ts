@@ -1,12 +1,12 @@
 // Runs a short writer and inbox contract against each database library's oldest version, its newest version and any
-// that failed in the past. Then applies the printed scripts using the libraries' migrators. Requires Node.js 24,
-// `mysqld` on the PATH and `npm run build`.
+// that failed in the past. Then runs the randomized library test on the newest versions, and applies the printed
+// scripts using the libraries' migrators. Requires Node.js 24, `mysqld` on the PATH and `npm run build`.
 //
-//   npx tsx test/rigs/libraries/run.ts [--only contract|migrators] [--build FOLDER] [--cache FOLDER]
+//   npx tsx test/rigs/libraries/run.ts [--only contract|plans|comparison|migrators] [--build FOLDER] [--cache FOLDER]
 //     [kysely prisma@6.19.0 ...]
 //
 // --build tests another build, and --cache keeps the installations for the next run. See adapters.mjs for the names.
-// The migrators don't require MySQL.
+// The comparison with the previous release only runs on request. The migrators don't require MySQL.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
@@ -22,6 +22,7 @@ import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { installService, fetchNewestVersion } from './install.js'
 import { differencesFromTable, libraries, type Library } from './libraries.js'
 import { createDatabase, migratorChecks, migrators, type Service } from './migrators.js'
+import { runPlanTest, type InstalledService } from './plans.js'
 
 /** A line of output from contract.mjs. */
 interface CheckResult {
@@ -38,13 +39,15 @@ interface Database {
 }
 
 const ENGINES = ['postgres', 'mysql'] as const
+const PARTS = ['contract', 'plans', 'comparison', 'migrators']
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { build: { type: 'string', default: '.' }, cache: { type: 'string' }, only: { type: 'string' } },
 })
-if (values.only !== undefined && !['contract', 'migrators'].includes(values.only)) {
-  throw new Error(`--only is ${values.only}; allowed: contract, migrators`)
+if (values.only !== undefined && !PARTS.includes(values.only)) {
+  throw new Error(`--only is ${values.only}; allowed: ${PARTS.join(', ')}`)
 }
+const parts = values.only === undefined ? PARTS.filter((part) => part !== 'comparison') : [values.only]
 const selectedLibraries = positionals.map((name) => name.split('@'))
 const unknown = selectedLibraries.find(([name]) => !libraries.some(({ adapter }) => adapter === name))
 if (unknown) {
@@ -68,12 +71,16 @@ async function startDatabase(engine: EngineName): Promise<Database> {
   return { engine, url, count: async (from) => Number((await query(`SELECT count(*) AS n FROM ${from}`))[0]?.n) }
 }
 
-async function resolveVersions(library: Library): Promise<readonly string[]> {
+/** Returns the versions named on the command line, or else `earlierVersions` and the newest one. */
+async function resolveVersions(
+  library: Library,
+  earlierVersions = [library.oldest, ...(library.failed ?? [])],
+): Promise<readonly string[]> {
   const requestedVersions = selectedLibraries.filter(([name]) => name === library.adapter).map(([, version]) => version)
   if (selectedLibraries.length > 0 && !requestedVersions.includes(undefined)) {
     return requestedVersions as string[]
   }
-  return [...new Set([library.oldest, ...(library.failed ?? []), await fetchNewestVersion(library)])]
+  return [...new Set([...earlierVersions, await fetchNewestVersion(library)])]
 }
 
 /** Returns a cell for the results table. */
@@ -154,6 +161,23 @@ async function runContracts(databases: readonly Database[], cache: string): Prom
   }
 }
 
+async function runPlans(file: string, cache: string): Promise<void> {
+  const services: InstalledService[] = []
+  for (const library of libraries.filter(({ runsPlans }) => runsPlans === true)) {
+    const { row: name, adapter, engines = ENGINES } = library
+    for (const version of await resolveVersions(library, [])) {
+      await installService(library, version, values.build, cache).then(
+        (folder) => services.push({ name, adapter, version, engines, folder }),
+        (error: unknown) => failures.push(`${adapter} ${version} could not be installed: ${String(error)}`),
+      )
+    }
+  }
+
+  if (services.length > 0 && !(await runPlanTest(file, services))) {
+    failures.push(`${file}: see Vitest's report above`)
+  }
+}
+
 /** Returns the cells for a row of the migrators' table. */
 async function tryMigrator(service: Service, database: Database): Promise<readonly string[]> {
   const cells: string[] = []
@@ -199,12 +223,19 @@ await runScript('libraries', async (tools) => {
   tools.atEnd(() => cleanUp.run())
   const cache = path.resolve(values.cache ?? (await cleanUp.directory()))
 
-  const postgres = await startDatabase('postgres')
-  if (values.only !== 'migrators') {
+  let postgres: Database | undefined
+  if (parts.includes('contract')) {
+    postgres = await startDatabase('postgres')
     await runContracts([postgres, await startDatabase('mysql')], cache)
   }
-  if (values.only !== 'contract') {
-    await runMigrators(postgres, cache)
+  if (parts.includes('plans')) {
+    await runPlans('test/db/library.test.ts', cache)
+  }
+  if (parts.includes('comparison')) {
+    await runPlans('test/db/library-comparison.test.ts', cache)
+  }
+  if (parts.includes('migrators')) {
+    await runMigrators(postgres ?? (await startDatabase('postgres')), cache)
   }
   return { lines: [], violations: failures }
 })

@@ -1,9 +1,25 @@
 // Each row, event and inbox record has a mark, such as "event 3 of attempt 1", that identifies it in the database.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DataApiTransaction } from '../../../src/client/drivers/data-api.js'
-import { EXISTING_KEY, type PlanDatabase } from './database.js'
+import { lockRow, type PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
-import { countFaultPoints, type Loss, type Plan, type Sender, type Step, type PlannedFault } from './plans.js'
+import { mustAwaitCalls, mustRethrowFailedStart } from './limits.js'
+import { FROM_HELD_ROW, type LockWait } from './lock-wait.js'
+import {
+  countFaultPoints,
+  isNeverAwaited,
+  type ClientTimeout,
+  type Loss,
+  type Plan,
+  type PlannedFault,
+  type SavepointStep,
+  type Sender,
+  type StatementStep,
+  type Step,
+  type WriteStep,
+} from './plans.js'
+import { addComment, buildStatement, insertsRow } from './statements.js'
+import { Writes, type Write } from './writes.js'
 
 export interface Game {
   readonly database: PlanDatabase
@@ -13,15 +29,33 @@ export interface Game {
   readonly id: number
 }
 
+/** What the attempts of one call have in common. */
+export interface CallState {
+  readonly lockWait: LockWait | undefined
+  /** Whether an attempt has removed the events from the object outside the callback. */
+  areOutsideEventsTaken: boolean
+}
+
+/** The library rolls back a nested transaction when its callback throws. */
+const ROLL_BACK = new Error('the caller rolls back')
+
+/** A rerun is only compared if it gets the same results, so it must also take the lock that leads to the deadlock. */
+const locksInEveryAttempt = ({ plan, database }: Game): boolean =>
+  plan.hasOutsideEvents === true && plan.trouble.kind === 'deadlock' && database.engine === 'mysql'
+
 /** Runs a plan's steps once as the transaction callback and records what the caller observed. */
 export class Attempt {
   /**
    * The marks of the steps that succeeded and were not rolled back to a savepoint. A commit must store exactly these.
+   * A write counts as successful until the caller learns otherwise.
    */
   kept: string[]
-  /** The errors that the caller got. */
+  /** The errors that the caller got, except for the writer's rejections that it handled. */
   readonly errors: unknown[] = []
-  /** The value of `kept` when a deadlock occurred. */
+  readonly writes: Writes
+  /** The calls that might outlast the caller's function. These promises never reject. */
+  readonly overlappingCalls: Promise<unknown>[] = []
+  /** The marks that had reached the database when a deadlock occurred. */
   keptAtDeadlock: readonly string[] | undefined
   /** The marks for which `inbox.once` returned `handled: true` despite a deadlock in the effect. */
   readonly handledDespiteDeadlock: string[] = []
@@ -31,30 +65,56 @@ export class Attempt {
   hasReturned = false
   /** Whether a call was lost after that, which may have been the commit. */
   mayHaveLostCommit = false
+  /** Whether the caller has made the call on which its client is to give up. */
+  hasReachedLock = false
   /** Whether the caller knows that it ended the transaction. */
   hasEndedEarly = false
 
+  /** The innermost open transaction. */
+  #tx: unknown
   #keptAtBegin: readonly string[] = []
   #markCount = 0
+  /** Whether the caller must not continue after any error because its transaction might be over. */
+  #mustRethrow = false
   #pointsUntilFault: number
   #pendingLoss: Loss | undefined
 
   constructor(
     private readonly game: Game,
-    private readonly tx: unknown,
+    private readonly state: CallState,
+    private readonly outerTx: unknown,
     private readonly number: number,
     private readonly trouble: PlannedFault,
   ) {
+    this.#tx = outerTx
+    this.writes = new Writes(game, state, this)
     this.kept = game.plan.role === 'consumer' ? ['record of message'] : []
     this.#pointsUntilFault = 'at' in trouble ? trouble.at % countFaultPoints(game.plan.steps) : Infinity
   }
 
   async run(): Promise<void> {
-    const { trouble } = this
-    await this.#runSteps(this.game.plan.steps).catch((error: unknown) => {
+    const { trouble, game } = this
+    const { steps } = game.plan
+    const finalWrites = steps.slice(steps.findLastIndex((step) => !isNeverAwaited(step)) + 1).filter(isNeverAwaited)
+
+    try {
+      if (locksInEveryAttempt(game)) {
+        await this.#send('driver', lockRow(1))
+      }
+      await this.#runSteps(steps.slice(0, steps.length - finalWrites.length))
+      await this.writes.awaitEarlier(this.#catchIfPlanned)
+    } catch (error) {
       this.errors.push(error)
+      if (mustAwaitCalls(game)) {
+        await Promise.all(this.overlappingCalls)
+      }
       throw error
-    })
+    }
+
+    // Don't await anything after this. Each `await` would give these writes time to fail before the commit starts.
+    for (const write of finalWrites) {
+      this.writes.start(this.#prepareWrite(write))
+    }
     if (trouble.kind === 'caller throws') {
       throw new Error('the caller throws')
     }
@@ -71,10 +131,14 @@ export class Attempt {
   async #runSteps(steps: readonly Step[]): Promise<void> {
     for (const step of steps) {
       await this.#injectFaultIfDue()
-      if (step.kind === 'statement') {
-        await this.#runStatement(step).catch(this.#catchIfPlanned)
-      } else if (step.kind === 'write') {
-        await this.#write(step).catch(this.#catchIfPlanned)
+      if (step.kind === 'write' && step.handling !== undefined) {
+        this.writes.start(this.#prepareWrite(step))
+      } else if (step.kind === 'statement' || step.kind === 'write') {
+        await this.#runCall(step)
+      } else if (step.kind === 'all') {
+        const calls = step.members.map((member) => this.#runCall(member))
+        this.overlappingCalls.push(Promise.allSettled(calls))
+        await Promise.all(calls)
       } else if (step.kind === 'savepoint') {
         await this.#inSavepoint(step)
       } else if (step.kind === 'control') {
@@ -86,38 +150,37 @@ export class Attempt {
     await this.#injectFaultIfDue()
   }
 
-  async #runStatement({ by, verb }: Step & { kind: 'statement' }): Promise<void> {
-    if (verb === 'SET') {
-      await this.#sendStep(
-        by,
-        this.game.database.engine === 'mysql' ? "SET @tenant = 'a'" : "SET LOCAL app.tenant = 'a'",
-      )
-      return
+  #runCall(step: StatementStep | WriteStep): Promise<void> {
+    const call = step.kind === 'statement' ? this.#runStatement(step) : this.writes.run(this.#prepareWrite(step))
+    return call.catch(this.#catchIfPlanned)
+  }
+
+  #prepareWrite(step: WriteStep): Write {
+    // A defective write never reaches the database.
+    if (step.defect === undefined) {
+      this.#loseNextCallIfDue()
+    }
+    return { step, tx: this.#tx, marks: Array.from({ length: step.events }, () => this.#newMark('event')) }
+  }
+
+  async #runStatement(step: StatementStep): Promise<void> {
+    const { database, plan, id } = this.game
+    const mark = this.#newMark('row')
+    await this.#sendStep(step.by, buildStatement(step, { engine: database.engine, planId: id, mark, text: plan.text }))
+    if (insertsRow(step)) {
+      this.kept.push(mark)
+    }
+  }
+
+  async #inSavepoint(step: SavepointStep): Promise<void> {
+    const { driver } = this.game
+    // Sequelize 6 gives a nested savepoint the name of its parent, so it doesn't roll back the parent completely.
+    const canNest = driver.nest !== undefined && (driver.name !== 'Sequelize' || this.#tx === this.outerTx)
+    if (canNest && (step.isNested || driver.rejectsControlSql === true)) {
+      return this.#inNestedTransaction(step)
     }
 
-    const mark = this.#newMark('row')
-    await this.#sendStep(
-      by,
-      `${verb === 'CALL' ? 'CALL add_mark' : 'INSERT INTO marks VALUES '}(${this.game.id}, '${mark}')`,
-    )
-    this.kept.push(mark)
-  }
-
-  async #write({ events, key, isOrdered }: Step & { kind: 'write' }): Promise<void> {
-    const { driver, id } = this.game
-    const marks = Array.from({ length: events }, () => this.#newMark('event'))
-    const idempotencyKey = { none: undefined, new: `${id}/${marks[0]}`, existing: EXISTING_KEY }[key]
-    const common = { aggregateId: String(id), payload: {}, ...(isOrdered && { orderingKey: String(id) }) }
-
-    this.#loseNextCallIfDue()
-    await driver.outbox.write(
-      this.tx,
-      marks.map((eventType, index) => ({ ...common, eventType, ...(index === 0 && { idempotencyKey }) })),
-    )
-    this.kept.push(...marks.slice(key === 'existing' ? 1 : 0))
-  }
-
-  async #inSavepoint({ by, steps, end }: Step & { kind: 'savepoint' }): Promise<void> {
+    const { by, steps, end } = step
     const name = `s${++this.#markCount}`
     const keptBefore = [...this.kept]
     await this.#sendStep(by, `SAVEPOINT ${name}`)
@@ -128,10 +191,40 @@ export class Attempt {
         return
       }
     } catch (error) {
+      if (this.#mustRethrow) {
+        throw error
+      }
       this.errors.push(error)
     }
     await this.#sendStep(by, `ROLLBACK TO SAVEPOINT ${name}`)
     this.kept = keptBefore
+  }
+
+  /** The caller can't tell whether the error is its step's or the rollback's, so it continues after both. */
+  async #inNestedTransaction({ steps, end }: SavepointStep): Promise<void> {
+    const parentTx = this.#tx
+    const keptBefore = [...this.kept]
+    let hasStarted = false
+    try {
+      await this.game.driver.nest?.(parentTx, async (innerTx) => {
+        hasStarted = true
+        this.#tx = innerTx
+        await this.#runSteps(steps)
+        if (end === 'roll back') {
+          throw ROLL_BACK
+        }
+      })
+    } catch (error) {
+      this.#mustRethrow ||= !hasStarted && mustRethrowFailedStart(this.game.driver)
+      if (this.#mustRethrow) {
+        throw error
+      }
+      if (error !== ROLL_BACK) {
+        this.errors.push(error)
+      }
+      this.kept = keptBefore
+    }
+    this.#tx = parentTx
   }
 
   /** The caller expects a `ROLLBACK` to undo only the steps after its own `BEGIN`. */
@@ -139,7 +232,7 @@ export class Attempt {
     const { driver, database } = this.game
     if (action === 'tx.commit()' && driver.name === '/data-api') {
       this.#loseNextCallIfDue()
-      await (this.tx as DataApiTransaction).commit().then(() => (this.hasEndedEarly = true), this.#catchIfPlanned)
+      await (this.#tx as DataApiTransaction).commit().then(() => (this.hasEndedEarly = true), this.#catchIfPlanned)
       return
     }
 
@@ -160,7 +253,7 @@ export class Attempt {
     const hadDeadlock = this.keptAtDeadlock !== undefined
 
     this.#loseNextCallIfDue()
-    const { handled } = await this.game.driver.inbox.once(this.tx, `${event}/${this.game.id}`, () => {
+    const { handled } = await this.game.driver.inbox.once(this.#tx, `${event}/${this.game.id}`, () => {
       this.kept.push(mark)
       return this.#runSteps(steps)
     })
@@ -185,25 +278,51 @@ export class Attempt {
       await sleep(trouble.ms)
     }
     if (trouble.kind === 'deadlock') {
-      this.keptAtDeadlock = [...this.kept]
+      this.keptAtDeadlock = this.kept.filter((mark) => !this.writes.isPending(mark))
+    }
+    if (trouble.kind === 'client timeout' && trouble.call !== 'record') {
+      await this.#timeOut(trouble).catch(this.#catchIfPlanned)
     }
     if ('by' in trouble) {
-      await this.game.database.fail(trouble.kind, (sql) => this.#send(trouble.by, sql)).catch(this.#catchIfPlanned)
+      const options = { hasLockedFirstRow: locksInEveryAttempt(this.game) }
+      await this.game.database
+        .fail(trouble.kind, (sql) => this.#send(trouble.by, sql), options)
+        .catch(this.#catchIfPlanned)
     }
   }
 
+  /** The server still runs the call, so a commit stores its mark. */
+  async #timeOut({ call }: ClientTimeout): Promise<void> {
+    const { driver, id } = this.game
+    const lockWait = this.state.lockWait!
+    const mark = `${call === 'write' ? 'event' : 'row'} that timed out`
+
+    this.hasReachedLock = true
+    this.kept.push(mark)
+    await lockWait.race(
+      call === 'write'
+        ? driver.outbox.write(this.#tx, [
+            { eventType: mark, aggregateId: String(id), orderingKey: lockWait.key, payload: {} },
+          ])
+        : this.#send('driver', `INSERT INTO marks SELECT ${id}, '${mark}' ${FROM_HELD_ROW}`),
+    )
+  }
+
   #sendStep(by: Sender, sql: string): Promise<unknown> {
-    const { usesSecondClient, comment } = this.game.plan
-    return this.#send(usesSecondClient ? by : 'driver', comment + sql)
+    const { plan, database } = this.game
+    return this.#send(
+      plan.usesSecondClient ? by : 'driver',
+      addComment(sql, plan.comment, database.engine, this.number),
+    )
   }
 
   #send(by: Sender, sql: string): Promise<unknown> {
     const { driver } = this.game
     if (by === 'second client' && driver.sendBySecondClient !== undefined) {
-      return driver.sendBySecondClient(this.tx, sql)
+      return driver.sendBySecondClient(this.#tx, sql)
     }
     this.#loseNextCallIfDue()
-    return driver.send(this.tx, sql)
+    return driver.send(this.#tx, sql)
   }
 
   #loseNextCallIfDue(): void {
@@ -221,10 +340,14 @@ export class Attempt {
     if (!plan.catchesErrors || (driver.name === 'joinTransaction' && this.trouble.kind === 'lost call')) {
       throw error
     }
-    this.errors.push(error)
+    if (!this.writes.rejections.has(error)) {
+      this.errors.push(error)
+    }
   }
 
   #newMark(kind: 'row' | 'event'): string {
-    return `${kind} ${++this.#markCount} of attempt ${this.number}`
+    const mark = `${kind} ${++this.#markCount}`
+    // The library only compares a rerun with an attempt that sent the same SQL.
+    return this.game.plan.hasOutsideEvents === true ? mark : `${mark} of attempt ${this.number}`
   }
 }

@@ -33,7 +33,8 @@ export class PlanDatabase {
     readonly url: string,
     /** Reads through a connection that no plan uses. */
     private readonly query: (sql: string) => Promise<readonly Record<string, unknown>[]>,
-    private readonly rival: Session,
+    /** A session that competes with a plan for locks. */
+    readonly rival: Session,
   ) {
     this.sdk = new RDSData({ ...api.clientConfig, maxAttempts: 1 })
     this.target = { resourceArn: api.resourceArn, secretArn: api.secretArn, database: api.database }
@@ -50,7 +51,7 @@ export class PlanDatabase {
       'CREATE INDEX events_by_plan ON outbox.events (aggregate_id)',
       'CREATE TABLE ballast (n integer)',
       'CREATE TABLE locks (id integer PRIMARY KEY)',
-      'INSERT INTO locks VALUES (1), (2), (3), (4)',
+      'INSERT INTO locks VALUES (1), (2), (3), (4), (5)',
       `INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ('Earlier', '{}', '${EXISTING_KEY}')`,
     ]) {
       await query(sql)
@@ -76,8 +77,32 @@ export class PlanDatabase {
     return rows.map(({ mark }) => String(mark).replace(`/${planId}`, ''))
   }
 
-  /** Sends statements that cause the specified error. */
-  async fail(kind: 'duplicate key' | 'locked row' | 'deadlock', send: Send): Promise<unknown> {
+  /** Returns the columns that a plan's writes set, with a placeholder for the plan's ID. */
+  async readEvents(planId: number): Promise<string[]> {
+    const rows = await this.query(`
+      SELECT event_type, event_version, aggregate_type, ordering_key, destination, idempotency_key, headers, payload
+      FROM outbox.events WHERE aggregate_id = '${planId}'`)
+    const idPattern = new RegExp(`(?<=["/])${planId}(?=["/])`, 'g')
+    const decode = (value: unknown) => (Buffer.isBuffer(value) ? value.toString() : value)
+    return rows.map((row) => JSON.stringify(Object.values(row).map(decode)).replaceAll(idPattern, 'ID')).toSorted()
+  }
+
+  /** Counts the sessions that are waiting for a lock. MySQL's counter can drift, so only rely on an increase. */
+  async countLockWaits(): Promise<number> {
+    const [row] = await this.query(
+      this.engine === 'mysql'
+        ? "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'"
+        : `SELECT count(*) AS "Value" FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`,
+    )
+    return Number(row?.['Value'])
+  }
+
+  /** Sends statements that cause the specified error. For a deadlock, MySQL needs a lock on the first row. */
+  async fail(
+    kind: 'duplicate key' | 'locked row' | 'deadlock',
+    send: Send,
+    { hasLockedFirstRow = false } = {},
+  ): Promise<unknown> {
     if (kind === 'duplicate key') {
       return send('INSERT INTO locks VALUES (4)')
     }
@@ -90,7 +115,9 @@ export class PlanDatabase {
     }
 
     // MySQL rolls back the transaction that has changed fewer rows, whichever of them closes the cycle.
-    await send(lockRow(1))
+    if (!hasLockedFirstRow) {
+      await send(lockRow(1))
+    }
     for (const sql of ['BEGIN', `INSERT INTO ballast VALUES ${'(1), '.repeat(200)}(1)`, lockRow(2)]) {
       await this.rival.query(sql)
     }
@@ -120,6 +147,7 @@ async function setUpPostgres() {
   const query = (sql: string) => api.db.query(sql)
   await query(schemaSql({ schema: 'outbox' }))
   await query(inboxSql({ schema: 'outbox' }))
+  await query('CREATE SEQUENCE tickets')
   await query(`CREATE FUNCTION raise_deadlock() RETURNS integer LANGUAGE plpgsql
     AS $$ BEGIN RAISE 'deadlock detected' USING errcode = '40P01'; END $$`)
 

@@ -1,24 +1,24 @@
 // Adapts each of the library's drivers to run plans.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RDSData } from '@aws-sdk/client-rds-data'
+import { sql as drizzleSql, type SQL } from 'drizzle-orm'
 import { drizzle as drizzleOnDataApi } from 'drizzle-orm/aws-data-api/pg'
 import { drizzle as drizzleOnMysql2 } from 'drizzle-orm/mysql2'
 import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres'
-import { Kysely, MysqlDialect, PostgresDialect } from 'kysely'
+import { Kysely, MysqlDialect, PostgresDialect, sql as kyselySql, type Dialect } from 'kysely'
 import mysql from 'mysql2'
+import type { PoolConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { afterAll } from 'vitest'
-import { createDataApiDatabase, type DataApiTransaction } from '../../../src/client/drivers/data-api.js'
-import * as onMysql2 from '../../../src/client/drivers/mysql2.js'
-import * as onPg from '../../../src/client/drivers/pg.js'
+import type { DataApiTransaction } from '../../../src/client/drivers/data-api.js'
 import type { PrunableInbox } from '../../../src/client/inbox/inbox.js'
 import type { Outbox } from '../../../src/client/writer/outbox.js'
 import type { Clock } from '../../../src/core/model/clock.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import type { DriverUnderTest } from '../../db/contracts/driver-contract.js'
-import { dataApiDriver, drizzleDriver, kyselyDriver } from '../../db/contracts/driver-libraries.js'
 import { startTcpProxy } from '../network/tcp-proxy.js'
+import { loadEntryPoint, type Build, type EntryPoint } from './builds.js'
 import { CONSUMER, type PlanDatabase } from './database.js'
+import { controlQueryTimeouts, QUERY_TIMEOUT_MS } from './lock-wait.js'
 import type { Loss } from './plans.js'
 
 export type DriverName =
@@ -29,16 +29,32 @@ export type DriverName =
   | 'Drizzle'
   | 'Kysely'
   | 'Drizzle on the Data API'
+  | 'postgres.js'
+  | 'Knex'
+  | 'Sequelize'
+  | 'TypeORM'
+  | 'MikroORM'
+  | 'Prisma 6 and 7'
+  | 'Prisma 8'
 
 export interface Driver<Tx = unknown> {
   readonly name: DriverName
+  /** Only set for a library that the `libraries` stage installed. */
+  readonly version?: string
   /** The fraction of plans that use this driver. */
   readonly share: number
+  readonly entry: EntryPoint
+  /** Whether the library connects using `pg`, which has `query_timeout`. */
+  readonly usesPg: boolean
+  /** Prisma prepares every raw statement, and MySQL can't prepare `BEGIN` or `SAVEPOINT`. */
+  readonly rejectsControlSql?: boolean
   readonly outbox: Outbox<Tx>
   readonly inbox: PrunableInbox<Tx>
   /** Runs a service's transaction. */
   transaction(work: (tx: Tx) => Promise<unknown>): Promise<unknown>
   send(tx: Tx, sql: string): Promise<unknown>
+  /** Runs `work` in a nested transaction. */
+  nest?: ((tx: Tx, work: (tx: Tx) => Promise<unknown>) => Promise<unknown>) | undefined
   sendBySecondClient?(tx: Tx, sql: string): Promise<unknown>
   /** Loses the next call or the next commit. A direct connection always loses the response, and breaks. */
   lose(call: 'next' | 'commit', loss: Loss): void
@@ -46,76 +62,90 @@ export interface Driver<Tx = unknown> {
   stopLosing(): void
 }
 
-type Library<Tx> = Pick<DriverUnderTest<Tx>, 'createOutbox' | 'createInbox' | 'transaction' | 'run'>
-type Network = Pick<Driver, 'lose' | 'stopLosing'>
-
-function createDriver<Tx>(name: DriverName, share: number, library: Library<Tx>, network: Network): Driver<Tx> {
-  const inbox = library.createInbox({ consumer: CONSUMER })
-  return {
-    name,
-    share,
-    outbox: library.createOutbox(),
-    inbox,
-    transaction: library.transaction,
-    send: library.run,
-    ...network,
-  }
+/** A database library and its connection pool. */
+export interface Library<Tx = never> extends Pick<Driver<Tx>, 'entry' | 'usesPg' | 'transaction' | 'send' | 'nest'> {
+  /** The inbox's `database`. */
+  readonly database: unknown
 }
 
-/** Returns the drivers that run on the database's engine. */
-export async function createPlanDrivers(database: PlanDatabase): Promise<readonly Driver[]> {
+type Network = Pick<Driver, 'lose' | 'stopLosing'>
+
+export async function createDriver<Tx>(
+  { name, share, build }: { name: DriverName; share: number; build: Build },
+  { database, ...library }: Library<Tx>,
+  network: Network,
+): Promise<Driver> {
+  const { createOutbox, createInbox } = await loadEntryPoint(build, library.entry)
+  const inbox = createInbox({ consumer: CONSUMER, database: database as never })
+  return { name, share, outbox: createOutbox(), inbox, ...library, ...network } as Driver
+}
+
+/** Returns a URL for direct connections and a way to break them. `commit` is the library's spelling of the statement. */
+export async function startDirectNetwork(database: PlanDatabase) {
   const proxy = await startTcpProxy(Number(new URL(database.url).port))
   afterAll(() => proxy.stop())
 
-  const direct = (commit: string): Network => ({
+  const createNetwork = (commit: string): Network => ({
     lose: (call) => proxy.dropReply(call === 'commit' ? commit : ''),
     stopLosing: () => proxy.restore(),
   })
+  return { url: proxy.url(database.url), createNetwork }
+}
+
+/** Returns the drivers that run on the database's engine. */
+export async function createPlanDrivers(database: PlanDatabase, build: Build = 'source'): Promise<readonly Driver[]> {
+  const { url, createNetwork } = await startDirectNetwork(database)
+  const direct = <Tx>(name: DriverName, share: number, library: Library<Tx>, commit: string) =>
+    createDriver({ name, share, build }, library, createNetwork(commit))
   const dataApi: Network = {
     lose: (call, loss) => database.loseOnDataApi(call, loss),
     stopLosing: () => database.api.clearFaults(),
   }
+  const dataApiDrivers = await createDataApiDrivers(database, build, dataApi)
 
-  const url = proxy.url(database.url)
-  const thirdPartyDrivers =
-    database.engine === 'mysql'
-      ? [
-          createDriver('mysql2', 0.1, mysql2Library(mysqlPool(url)), direct('COMMIT')),
-          createDriver('Drizzle', 0.1, drizzleDriver(drizzleOnMysql2(mysqlPool(url).promise())), direct('commit')),
-          createDriver(
-            'Kysely',
-            0.1,
-            kyselyDriver(new Kysely({ dialect: new MysqlDialect({ pool: mysqlPool(url) }) })),
-            direct('commit'),
-          ),
-        ]
-      : [
-          createDriver('pg', 0.1, pgLibrary(pgPool(url)), direct('COMMIT')),
-          createDriver('Drizzle', 0.05, drizzleDriver(drizzleOnPg(pgPool(url))), direct('commit')),
-          createDriver(
-            'Kysely',
-            0.05,
-            kyselyDriver(new Kysely({ dialect: new PostgresDialect({ pool: pgPool(url) }) })),
-            direct('commit'),
-          ),
-          createDriver(
-            'Drizzle on the Data API',
-            0.1,
-            drizzleDriver(drizzleOnDataApi(createSdkClient(database), database.target)),
-            dataApi,
-          ),
-        ]
-  return [...createDataApiDrivers(database, dataApi), ...thirdPartyDrivers] as readonly Driver[]
+  if (database.engine === 'mysql') {
+    return [
+      ...dataApiDrivers,
+      await direct('mysql2', 0.1, mysql2Library(mysqlPool(url)), 'COMMIT'),
+      await direct('Drizzle', 0.1, drizzleLibrary(drizzleOnMysql2(mysqlPool(url).promise())), 'commit'),
+      await direct('Kysely', 0.1, kyselyLibrary(new MysqlDialect({ pool: mysqlPool(url) })), 'commit'),
+    ]
+  }
+
+  controlQueryTimeouts()
+  return [
+    ...dataApiDrivers,
+    await direct('pg', 0.1, pgLibrary(pgPool(url)), 'COMMIT'),
+    await direct('Drizzle', 0.1, { ...drizzleLibrary(drizzleOnPg(pgPool(url))), usesPg: true }, 'commit'),
+    await direct(
+      'Kysely',
+      0.05,
+      { ...kyselyLibrary(new PostgresDialect({ pool: pgPool(url) })), usesPg: true },
+      'commit',
+    ),
+    await createDriver(
+      { name: 'Drizzle on the Data API', share: 0.1, build },
+      drizzleLibrary(drizzleOnDataApi(createSdkClient(database), database.target)),
+      dataApi,
+    ),
+  ]
 }
 
-function createDataApiDrivers(database: PlanDatabase, network: Network): Driver<DataApiTransaction>[] {
+async function createDataApiDrivers(database: PlanDatabase, build: Build, network: Network): Promise<Driver[]> {
   const { sdk, target } = database
+  const { createDataApiDatabase } = await loadEntryPoint(build, 'data-api')
   const dataApiDatabase = createDataApiDatabase({
     ...target,
     client: createSdkClient(database),
     clock: createFastClock(),
   })
-  const library = dataApiDriver(dataApiDatabase)
+  const library: Library<DataApiTransaction> = {
+    entry: 'data-api',
+    usesPg: false,
+    database: dataApiDatabase,
+    transaction: (work) => dataApiDatabase.transaction(work),
+    send: (tx, sql) => tx.execute(sql),
+  }
   const sendBySecondClient = ({ transactionId }: DataApiTransaction, sql: string) =>
     sdk.executeStatement({ ...target, transactionId, sql })
 
@@ -130,13 +160,9 @@ function createDataApiDrivers(database: PlanDatabase, network: Network): Driver<
     }
   }
   return [
+    { ...(await createDriver({ name: '/data-api', share: 0.6, build }, library, network)), sendBySecondClient },
     {
-      ...createDriver('/data-api', 0.6, library, network),
-      sendBySecondClient,
-      transaction: (work) => dataApiDatabase.transaction(work),
-    },
-    {
-      ...createDriver('joinTransaction', 0.1, library, network),
+      ...(await createDriver({ name: 'joinTransaction', share: 0.1, build }, library, network)),
       sendBySecondClient,
       transaction: runJoinedTransaction,
     },
@@ -170,7 +196,7 @@ function createSdkClient({ api }: PlanDatabase): RDSData {
 
 function pgPool(connectionString: string): pg.Pool {
   const ignore = () => undefined
-  const pool = new pg.Pool({ connectionString })
+  const pool = new pg.Pool({ connectionString, query_timeout: QUERY_TIMEOUT_MS })
     .on('error', ignore)
     .on('connect', (client) => client.on('error', ignore))
   afterAll(() => pool.end())
@@ -184,26 +210,51 @@ function mysqlPool(uri: string): mysql.Pool {
 }
 
 const pgLibrary = (database: pg.Pool): Library<pg.ClientBase> => ({
-  createOutbox: onPg.createOutbox,
-  createInbox: (options) => onPg.createInbox({ database, ...options }),
+  entry: 'pg',
+  usesPg: true,
+  database,
   transaction: async (work) => {
     const client = await database.connect()
     return commitOrClose(client, work, () => client.release(true))
   },
-  run: (tx, sql) => tx.query(sql),
+  send: (tx, sql) => tx.query(sql),
 })
 
-const mysql2Library = (
-  pool: mysql.Pool,
-): Library<Parameters<ReturnType<typeof onMysql2.createOutbox>['write']>[0]> => ({
-  createOutbox: onMysql2.createOutbox,
-  createInbox: (options) => onMysql2.createInbox({ database: pool.promise(), ...options }),
+const mysql2Library = (pool: mysql.Pool): Library<PoolConnection> => ({
+  entry: 'mysql2',
+  usesPg: false,
+  database: pool.promise(),
   transaction: async (work) => {
     const connection = await pool.promise().getConnection()
     return commitOrClose(connection, work, () => connection.destroy())
   },
-  run: (tx, sql) => tx.query(sql),
+  send: (tx, sql) => tx.query(sql),
 })
+
+interface Drizzle {
+  execute(query: SQL): PromiseLike<unknown>
+  transaction(work: (tx: Drizzle) => Promise<unknown>): Promise<unknown>
+}
+
+const drizzleLibrary = (database: Drizzle): Library<Drizzle> => ({
+  entry: 'drizzle',
+  usesPg: false,
+  database,
+  transaction: (work) => database.transaction(work),
+  send: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
+  nest: (tx, work) => tx.transaction(work),
+})
+
+function kyselyLibrary(dialect: Dialect): Library<Kysely<object>> {
+  const database = new Kysely<object>({ dialect })
+  return {
+    entry: 'kysely',
+    usesPg: false,
+    database,
+    transaction: (work) => database.transaction().execute(work),
+    send: (tx, sql) => kyselySql.raw(sql).execute(tx),
+  }
+}
 
 async function commitOrClose<Tx extends { query(sql: string): Promise<unknown>; release(): void }, Value>(
   tx: Tx,

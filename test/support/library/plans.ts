@@ -1,5 +1,4 @@
 // A plan is a service or consumer transaction with one injected fault. More faults would end most plans too early.
-import fc from 'fast-check'
 
 /**
  * The second client is an AWS SDK client that shares the `transactionId`. Drivers without a second client send all
@@ -7,32 +6,71 @@ import fc from 'fast-check'
  */
 export type Sender = 'driver' | 'second client'
 
+/** The caller inserts an application row, sets a variable or reads a value. See statements.ts for the SQL. */
+export interface StatementStep {
+  readonly kind: 'statement'
+  readonly by: Sender
+  readonly verb: 'INSERT' | 'INSERT RETURNING' | 'CALL' | 'SET' | 'SELECT' | 'SELECT generated ID' | 'SELECT random'
+}
+
+export interface WriteStep {
+  readonly kind: 'write'
+  readonly events: number
+  /** The idempotency key of the first event. */
+  readonly key: 'none' | 'new' | 'existing'
+  readonly isOrdered: boolean
+  /** Why the writer must reject the call. Only `/data-api` limits the size of a request. */
+  readonly defect?: 'invalid field' | 'oversized event' | 'oversized request' | 'oversized after encoding' | undefined
+  /** What the caller does instead of awaiting the call immediately. `caught` is `write(...).catch(log)`. */
+  readonly handling?: 'ignored' | 'caught' | 'awaited later' | undefined
+}
+
+/** After an error in `steps`, the caller rolls back to the savepoint and continues. */
+export interface SavepointStep {
+  readonly kind: 'savepoint'
+  readonly by: Sender
+  readonly steps: readonly Step[]
+  readonly end: 'release' | 'roll back'
+  /** Whether the caller uses its library's nested transactions, if there are any, instead of SQL. */
+  readonly isNested: boolean
+}
+
 export type Step =
-  /** The caller inserts an application row, directly or through a procedure, or sets a variable. */
-  | { readonly kind: 'statement'; readonly by: Sender; readonly verb: 'INSERT' | 'CALL' | 'SET' }
-  /** `key` is the idempotency key of the first event. */
-  | {
-      readonly kind: 'write'
-      readonly events: number
-      readonly key: 'none' | 'new' | 'existing'
-      readonly isOrdered: boolean
-    }
-  /** After an error in `steps`, the caller rolls back to the savepoint and continues. */
-  | {
-      readonly kind: 'savepoint'
-      readonly by: Sender
-      readonly steps: readonly Step[]
-      readonly end: 'release' | 'roll back'
-    }
+  | StatementStep
+  | WriteStep
+  | SavepointStep
+  /** The caller passes `members` to `Promise.all`. */
+  | { readonly kind: 'all'; readonly members: readonly (StatementStep | WriteStep)[] }
   /** `steps` are the effect of `inbox.once`. */
   | { readonly kind: 'once'; readonly event: 'a' | 'b'; readonly steps: readonly Step[] }
   /** The caller sends a statement that can end the transaction. Without `/data-api`, `tx.commit()` sends `COMMIT`. */
   | { readonly kind: 'control'; readonly action: ControlAction }
 
-type ControlAction = 'BEGIN' | 'COMMIT' | 'ROLLBACK' | 'COMMIT AND CHAIN' | 'ROLLBACK AND CHAIN' | 'DDL' | 'tx.commit()'
+export type ControlAction =
+  | 'BEGIN'
+  | 'COMMIT'
+  | 'ROLLBACK'
+  | 'COMMIT AND CHAIN'
+  | 'ROLLBACK AND CHAIN'
+  | 'DDL'
+  | 'tx.commit()'
 
 /** The part of a call that's lost. A failover loses both the request and its transaction. */
 export type Loss = 'response' | 'request' | 'transaction'
+
+/** The client gives up on a call that's waiting for a lock, and the server runs the call after the lock is released. */
+export interface ClientTimeout {
+  readonly kind: 'client timeout'
+  readonly at: number
+  /** The call that waits. `record` is the `INSERT` that `inbox.handle` sends before it runs the handler. */
+  readonly call: 'statement' | 'write' | 'record'
+  /** With `timer`, the caller races the call against its own timer. Only `pg` has `query_timeout`. */
+  readonly method: 'query_timeout' | 'timer'
+  /** The number of statements that reach `query_timeout`, including the ones that are queued behind the first. */
+  readonly statements: number
+  /** Who uses the pool next. */
+  readonly nextRole: Role
+}
 
 /** A fault injected into the first attempt. `at` selects a point before a step or at the end of a list of steps. */
 export type PlannedFault =
@@ -44,120 +82,61 @@ export type PlannedFault =
   /** A handler that `stalls` waits until the deadline has passed, and then continues. */
   | { readonly kind: 'deadline'; readonly at: number; readonly ms: number; readonly stalls: boolean }
   | { readonly kind: 'caller throws' }
+  | ClientTimeout
+
+/** A comment in each statement, as SQL generators and tracers add. */
+export interface SqlComment {
+  readonly position: 'before' | 'after' | 'after the first word' | 'between all words'
+  /** PostgreSQL has no `#` comments, so it gets `--` instead. */
+  readonly marker: '/*' | '--' | '#'
+  readonly text: string
+  /** Whether the comment also has a trace ID, which differs between attempts. */
+  readonly hasTraceId: boolean
+}
+
+/** A consumer's steps are the effect of `inbox.handle`. Its event is delivered again if that throws. */
+export type Role = 'service' | 'consumer'
 
 export interface Plan {
-  /** A consumer's steps are the effect of `inbox.handle`. Its event is delivered again if that throws. */
-  readonly role: 'service' | 'consumer'
+  readonly role: Role
   readonly steps: readonly Step[]
   readonly trouble: PlannedFault
   /** Whether the caller catches the error of a statement or a write, and continues. */
   readonly catchesErrors: boolean
   /** Without this, the driver sends all steps. */
   readonly usesSecondClient: boolean
-  /** A comment to prepend to each statement, as SQL generators often do. */
-  readonly comment: string
+  readonly comment: SqlComment | undefined
+  /** A string in each statement and payload. */
+  readonly text: string
   /** Whether the caller starts another transaction after ending the first one. */
   readonly hasRestart?: boolean
+  /** Whether the callback removes its events from an object outside it, which leaves none for a rerun. */
+  readonly hasOutsideEvents?: boolean
 }
-
-const { constant, constantFrom, record } = fc
-const weighted = <Value>(...choices: (readonly [number, fc.Arbitrary<Value>])[]): fc.Arbitrary<Value> =>
-  fc.oneof({ withCrossShrink: true }, ...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })))
-
-const by = constantFrom<Sender>('driver', 'second client')
-const at = fc.nat(30)
-const loss = constantFrom<Loss>('response', 'response', 'response', 'request', 'transaction')
-
-const statement = record({ kind: constant('statement'), by, verb: constantFrom('INSERT', 'INSERT', 'SET', 'CALL') })
-const write = record({
-  kind: constant('write'),
-  events: constantFrom(1, 1, 2),
-  key: constantFrom('none', 'none', 'new', 'existing'),
-  isOrdered: fc.boolean(),
-})
-
-function arbitrarySteps(depth: number, maxLength: number): fc.Arbitrary<Step[]> {
-  if (depth === 0) {
-    return fc.array(weighted<Step>([1, statement], [1, write]), { minLength: 1, maxLength })
-  }
-  const steps = arbitrarySteps(depth - 1, 2)
-  const savepoint = record({
-    kind: constant('savepoint'),
-    by,
-    steps,
-    end: constantFrom('release', 'roll back', 'roll back'),
-  })
-  const once = record({ kind: constant('once'), event: constantFrom('a', 'b'), steps })
-  return fc.array(weighted<Step>([3, statement], [4, write], [2 * depth, savepoint], [1, once]), {
-    minLength: 1,
-    maxLength,
-  })
-}
-
-const trouble = weighted<PlannedFault>(
-  [1, constant({ kind: 'none' })],
-  [1, constant({ kind: 'caller throws' })],
-  [2, record({ kind: constantFrom('duplicate key', 'locked row'), at, by })],
-  [5, record({ kind: constant('deadlock'), at, by })],
-  [2, record({ kind: constant('lost call'), at, loss })],
-  [5, record({ kind: constant('lost commit'), loss })],
-  [1, record({ kind: constant('deadline'), at, ms: fc.integer({ min: 2, max: 80 }), stalls: fc.boolean() })],
-)
-
-/** Only a consumer has a deadline. */
-export const plans: fc.Arbitrary<Plan> = record({
-  role: constantFrom('service', 'service', 'consumer'),
-  // A write between two statements is a common transaction, which the other steps would seldom form.
-  steps: weighted<Step[]>([3, arbitrarySteps(2, 3)], [1, fc.tuple(statement, write, statement)]),
-  trouble,
-  catchesErrors: constantFrom(false, true, true),
-  usesSecondClient: fc.boolean(),
-  comment: constantFrom('', '-- name: RollbackOrder\n', '/* SELECT */ '),
-}).map((plan) => (plan.trouble.kind === 'deadline' ? { ...plan, role: 'consumer' } : plan))
-
-const INSERT: Step = { kind: 'statement', by: 'driver', verb: 'INSERT' }
-const control = (action: ControlAction): Step => ({ kind: 'control', action })
-const earlyEnd = constantFrom(
-  [control('COMMIT')],
-  [control('tx.commit()')],
-  [control('ROLLBACK')],
-  [control('BEGIN')],
-  [control('DDL')],
-  [control('BEGIN'), INSERT, control('COMMIT')],
-  [control('BEGIN'), INSERT, control('ROLLBACK')],
-)
-const plainSteps = fc.array(weighted<Step>([1, statement], [1, write]), { maxLength: 2 })
-
-/** Plans whose caller changes a row and later ends the transaction. The library can't see a second client do that. */
-export const earlyEndPlans: fc.Arbitrary<Plan> = fc
-  .tuple(plans, plainSteps, earlyEnd, plainSteps)
-  .filter(([plan]) => plan.trouble.kind !== 'deadline')
-  .map(([plan, before, end, after]) => ({
-    ...plan,
-    steps: [INSERT, ...before, ...end, ...after],
-    trouble: 'by' in plan.trouble ? { ...plan.trouble, by: 'driver' } : plan.trouble,
-    usesSecondClient: false,
-  }))
-
-const restart = constantFrom(
-  [control('ROLLBACK'), control('BEGIN')],
-  [control('ROLLBACK AND CHAIN')],
-  [control('COMMIT'), control('BEGIN')],
-  [control('COMMIT AND CHAIN')],
-)
-const mixedSteps = fc
-  .array(weighted<readonly Step[]>([4, plainSteps], [2, earlyEnd], [1, restart]), { maxLength: 2 })
-  .map((groups) => groups.flat())
-
-/** Plans whose caller restarts the transaction. The steps around the restart may or may not commit some work. */
-export const restartPlans: fc.Arbitrary<Plan> = fc
-  .tuple(earlyEndPlans, mixedSteps, restart, mixedSteps)
-  .map(([plan, before, restartSteps, after]) => ({
-    ...plan,
-    steps: [...before, ...restartSteps, ...after, INSERT],
-    hasRestart: true,
-  }))
 
 /** Counts the points where a fault can be injected. */
 export const countFaultPoints = (steps: readonly Step[]): number =>
   steps.reduce((count, step) => count + 1 + ('steps' in step ? countFaultPoints(step.steps) : 0), 1)
+
+/** Returns whether the caller might start another call before this step has finished. */
+export const isOverlapping = (step: Step): boolean =>
+  step.kind === 'all' || (step.kind === 'write' && step.handling !== undefined)
+
+export const isNeverAwaited = (step: Step): step is WriteStep & { readonly handling: 'ignored' | 'caught' } =>
+  step.kind === 'write' && (step.handling === 'ignored' || step.handling === 'caught')
+
+export const exceedsRequestSize = ({ defect }: WriteStep): boolean =>
+  defect === 'oversized request' || defect === 'oversized after encoding'
+
+/** Returns a copy of the steps with `change` applied to each write, at any depth. */
+export function mapWrites(steps: readonly Step[], change: (write: WriteStep) => WriteStep): Step[] {
+  return steps.map((step) => {
+    if (step.kind === 'all') {
+      return { ...step, members: step.members.map((member) => (member.kind === 'write' ? change(member) : member)) }
+    }
+    if ('steps' in step) {
+      return { ...step, steps: mapWrites(step.steps, change) }
+    }
+    return step.kind === 'write' ? change(step) : step
+  })
+}

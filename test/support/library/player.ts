@@ -1,8 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandleOptions } from '../../../src/client/inbox/inbox.js'
-import { Attempt, type Game } from './attempt.js'
+import { Attempt, type CallState, type Game } from './attempt.js'
 import type { PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
-import type { Plan, PlannedFault } from './plans.js'
+import { mustAwaitCalls } from './limits.js'
+import { LockWait } from './lock-wait.js'
+import { exceedsRequestSize, isNeverAwaited, mapWrites, type Plan, type PlannedFault, type Role } from './plans.js'
 
 /** One call of the library: a service's transaction, or one delivery to a consumer. */
 export interface Call extends Game {
@@ -13,18 +16,30 @@ export interface Call extends Game {
   /** Undefined if the call succeeded. */
   readonly error: unknown
   readonly isSkippedAsDuplicate: boolean
-  /** The marks that another connection sees after the call. */
+  /** The marks that another connection sees after the call and after `nextTransactions`. */
   readonly stored: readonly string[]
   /** The failed delivery that came before this one. */
   readonly earlier: Call | undefined
+  /** Only set for a call with a client timeout, which is followed by healthy transactions on the same pool. */
+  readonly lockWait: LockWait | undefined
+  readonly nextTransactions: readonly NextTransaction[]
 }
+
+interface NextTransaction {
+  readonly error: unknown
+  readonly isStored: boolean
+}
+
+/** Some libraries never respond to a call that's made after the transaction has ended. */
+const MAX_LATE_CALL_MS = 2_000
+/** How long a transaction waits for the pool's second connection. */
+const MAX_CONNECT_MS = 20_000
 
 let plansPlayed = 0
 
 /** Plays a plan and returns its calls. */
 export async function play(database: PlanDatabase, driver: Driver, planned: Plan): Promise<readonly Call[]> {
-  // A consumer that joins its own client's transaction calls `inbox.once`, which is a step of a service.
-  const plan: Plan = driver.name === 'joinTransaction' ? { ...planned, role: 'service' } : planned
+  const plan = adaptToDriver(planned, driver)
   const game: Game = { database, driver, plan, id: ++plansPlayed }
   database.api.requests.length = 0
   const first = await call(game, plan.trouble, undefined)
@@ -33,13 +48,39 @@ export async function play(database: PlanDatabase, driver: Driver, planned: Plan
     : [first]
 }
 
+/** Replaces the parts of a plan that don't apply to this driver. */
+function adaptToDriver(plan: Plan, driver: Driver): Plan {
+  // A consumer that joins its own client's transaction calls `inbox.once`, which is a step of a service.
+  const role = driver.name === 'joinTransaction' ? 'service' : plan.role
+  const mustAwait = mustAwaitCalls({ driver, plan: { ...plan, role } })
+  const steps = mapWrites(plan.steps, (write) => ({
+    ...write,
+    ...(exceedsRequestSize(write) && driver.entry !== 'data-api' && { defect: 'invalid field' }),
+    ...(isNeverAwaited(write) && mustAwait && { handling: 'awaited later' }),
+  }))
+
+  let { trouble } = plan
+  if (trouble.kind === 'client timeout' && !driver.usesPg) {
+    trouble = { ...trouble, method: 'timer' }
+  }
+  if (trouble.kind === 'client timeout' && trouble.call === 'record') {
+    const canTimeOutRecord = role === 'consumer' && trouble.method === 'query_timeout'
+    trouble = canTimeOutRecord ? trouble : { ...trouble, call: 'statement' }
+  }
+  return { ...plan, role, steps, trouble }
+}
+
 async function call(game: Game, trouble: PlannedFault, earlier: Call | undefined): Promise<Call> {
   const { database, driver, plan, id } = game
+  const lockWait = trouble.kind === 'client timeout' ? new LockWait(database, trouble, id) : undefined
+  await lockWait?.hold()
+
+  const state: CallState = { lockWait, areOutsideEventsTaken: false }
   const attempts: Attempt[] = []
   let running: Promise<void> | undefined
   const work = (tx: unknown): Promise<void> => {
     const number = (earlier?.attempts.length ?? 0) + attempts.length + 1
-    const attempt = new Attempt(game, tx, number, attempts.length === 0 ? trouble : { kind: 'none' })
+    const attempt = new Attempt(game, state, tx, number, attempts.length === 0 ? trouble : { kind: 'none' })
     attempts.push(attempt)
     return (running = attempt.run())
   }
@@ -56,10 +97,50 @@ async function call(game: Game, trouble: PlannedFault, earlier: Call | undefined
     error = caughtError
   }
 
-  // A handler keeps running after its deadline.
+  // A handler keeps running after its deadline, and so do calls that it didn't await.
+  await lockWait?.release()
   await Promise.allSettled([running])
+  await waitAtMost(MAX_LATE_CALL_MS, Promise.all(attempts.flatMap(({ overlappingCalls }) => overlappingCalls)))
   driver.stopLosing()
-  return { ...game, trouble, attempts, error, isSkippedAsDuplicate, stored: await database.storedBy(id), earlier }
+
+  const nextTransactions = trouble.kind === 'client timeout' ? await runNextTransactions(game, trouble.nextRole) : []
+  const stored = await database.storedBy(id)
+  return { ...game, trouble, attempts, error, isSkippedAsDuplicate, stored, earlier, lockWait, nextTransactions }
+}
+
+/** Runs two transactions at the same time so that one of them gets the connection that the plan used. */
+function runNextTransactions({ database, driver }: Game, role: Role): Promise<NextTransaction[]> {
+  const ids = [++plansPlayed, ++plansPlayed]
+  let openCount = 0
+  let onAllOpen: () => void
+  const allOpen = new Promise<void>((resolve) => (onAllOpen = resolve))
+
+  const run = async (id: number): Promise<NextTransaction> => {
+    const work = async (tx: unknown): Promise<void> => {
+      if (++openCount === ids.length) {
+        onAllOpen()
+      }
+      await driver.send(tx, `INSERT INTO marks VALUES (${id}, 'row')`)
+      await waitAtMost(MAX_CONNECT_MS, allOpen)
+      if (openCount < ids.length) {
+        throw new Error('the pool has lost a connection')
+      }
+    }
+
+    const result = role === 'service' ? driver.transaction(work) : driver.inbox.handle(`message/${id}`, work)
+    const error = await result.then(
+      () => undefined,
+      (caughtError: unknown) => caughtError,
+    )
+    return { error, isStored: (await database.storedBy(id)).includes('row') }
+  }
+  return Promise.all(ids.map(run))
+}
+
+async function waitAtMost(ms: number, promise: Promise<unknown>): Promise<void> {
+  const timer = new AbortController()
+  await Promise.race([promise, sleep(ms, undefined, { signal: timer.signal })])
+  timer.abort()
 }
 
 function buildHandleOptions(trouble: PlannedFault): HandleOptions {

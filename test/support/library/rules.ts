@@ -1,13 +1,14 @@
-// What the library promises about a transaction. docs/reference/writing.md and consuming.md state the same exceptions.
-import { SqlError } from '../../../src/core/model/errors.js'
+// What the library promises about a transaction. limits.ts lists the exceptions.
+import type { SqlError } from '../../../src/core/model/errors.js'
 import type { Attempt } from './attempt.js'
+import { findLimit, hadUnseenDeadlock, libraryCommits, type OutcomeLimit } from './limits.js'
 import type { Plan, Step } from './plans.js'
 import type { Call } from './player.js'
 
 /** Each rule returns whether a call satisfies it. */
 type Rules = Readonly<Record<string, (call: Call) => boolean>>
 
-const rules: Rules = {
+const rules = {
   'a transaction stores either nothing or exactly the successful steps of one attempt': (call) =>
     call.stored.length === 0 || allAttempts(call).some((attempt) => attempt.hasReturned && isStored(attempt, call)),
 
@@ -24,15 +25,34 @@ const rules: Rules = {
 
   'if nothing failed in the last attempt, it commits': (call) => {
     const last = findLastAttempt(call.attempts)
-    if (call.isSkippedAsDuplicate || isOutcomeOpen(call) || call.trouble.kind === 'caller throws') {
+    if (
+      call.isSkippedAsDuplicate ||
+      isOutcomeOpen(call) ||
+      call.trouble.kind === 'caller throws' ||
+      hasRecordTimedOut(call)
+    ) {
       return true
     }
     return (last !== undefined && last.errors.length > 0) || (call.error === undefined && isStored(last, call))
   },
 
   'nothing fails unless a fault is injected': ({ trouble, attempts }) =>
-    attempts.slice(trouble.kind === 'none' ? 0 : 1).every(({ errors }) => errors.length === 0) ||
+    attempts
+      .slice(trouble.kind === 'none' ? 0 : 1)
+      .every(({ errors, writes }) => errors.length === 0 || errors.some((error) => writes.rejections.has(error))) ||
     trouble.kind === 'deadline',
+
+  'the writer rejects an invalid or oversized write': ({ attempts }) =>
+    attempts.every(({ writes }) => !writes.hasAcceptedDefect),
+
+  'the transactions after a timeout commit': ({ nextTransactions }) =>
+    nextTransactions.every(({ error, isStored: isNextStored }) => error === undefined && isNextStored),
+
+  // This checks the test itself. Otherwise, a change in a library could disable the fault without anyone noticing.
+  'a call that waits for the lock times out': ({ trouble, attempts, lockWait }) =>
+    trouble.kind !== 'client timeout' ||
+    lockWait?.hasGivenUp === true ||
+    (trouble.call !== 'record' && attempts[0]?.hasReachedLock === false),
 
   'the inbox skips an event if and only if it has a record': ({ attempts, isSkippedAsDuplicate, earlier }) =>
     attempts.every(({ misjudged }) => misjudged.length === 0) && (!isSkippedAsDuplicate || earlier !== undefined),
@@ -48,7 +68,7 @@ const rules: Rules = {
     const mayBeUndone = call.plan.role === 'service' && call.stored.length === 0 && canUndo(call.plan, call.plan.steps)
     return hasProof === false || mayBeUndone
   },
-}
+} satisfies Rules
 
 /** These rules replace the others after MySQL has rolled back and started autocommitting each statement. */
 const rulesAfterUnseenDeadlock: Rules = {
@@ -103,32 +123,48 @@ const rulesForRestarts: Rules = {
   },
 }
 
-/** Returns the rules violated by a plan's calls. */
-export function brokenRules(calls: readonly Call[]): string[] {
-  const findViolations = (ruleSet: Rules, call: Call) =>
-    Object.entries(ruleSet).flatMap(([name, isSatisfied]) => (isSatisfied(call) ? [] : [name]))
-  const [first] = calls
-  if (first?.plan.hasRestart === true) {
-    return findViolations(rulesForRestarts, first)
-  }
-  if (first?.plan.steps.some(({ kind }) => kind === 'control') === true) {
-    return hadUnseenDeadlock(first) ? [] : calls.flatMap((call) => findViolations(rulesForEarlyEnds, call))
-  }
-  if (first !== undefined && hadUnseenDeadlock(first)) {
-    return findViolations(rulesAfterUnseenDeadlock, first)
-  }
-  return calls.flatMap((call) => findViolations(rules, call))
+const omitRules = (...names: (keyof typeof rules)[]): Rules =>
+  Object.fromEntries(Object.entries(rules).filter(([name]) => !(names as string[]).includes(name)))
+
+/** These rules replace the others if a rerun has lost its events and the library can tell. */
+const rulesForStoppedReruns: Rules = {
+  ...omitRules('if nothing failed in the last attempt, it commits'),
+  'a rerun without its events fails': ({ error }) => error !== undefined,
 }
 
-/** The library only sees errors from `/data-api` and from mysql2 connections that the inbox takes from a pool. */
-function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [first] }: Call): boolean {
-  if (database.engine !== 'mysql' || trouble.kind !== 'deadlock' || first?.keptAtDeadlock === undefined) {
-    return false
-  }
-  if (driver.name === '/data-api') {
-    return trouble.by === 'second client'
-  }
-  return plan.role === 'service' || driver.name === 'Kysely'
+/** These rules replace the others if a rerun has lost its events and the library might not notice. */
+const rulesForUnnoticedLosses: Rules = {
+  'a rerun stores either nothing or everything except its events': ({ attempts, stored, error }) => {
+    const rows = findLastAttempt(attempts)?.kept.filter((mark) => !mark.startsWith('event')) ?? []
+    return stored.toSorted().join() === (error === undefined ? rows.toSorted().join() : '')
+  },
+}
+
+/** These rules replace the others if `query_timeout` left a service's transaction or savepoint open. */
+const rulesAfterDroppedEnd: Rules = {
+  'nothing is stored twice': rules['nothing is stored twice'],
+  'the transactions after a timeout commit': rules['the transactions after a timeout commit'],
+}
+
+/** Selects the rules for a call of a plan that ran into a limit. */
+const rulesByLimit: Readonly<Record<OutcomeLimit, (call: Call) => Rules>> = {
+  restart: ({ earlier }) => (earlier === undefined ? rulesForRestarts : {}),
+  earlyEnd: (call) => (hadUnseenDeadlock(call.earlier ?? call) ? {} : rulesForEarlyEnds),
+  unseenDeadlock: ({ earlier }) => (earlier === undefined ? rulesAfterUnseenDeadlock : {}),
+  stoppedRerun: ({ earlier }) => (earlier === undefined ? rulesForStoppedReruns : rules),
+  rerunWithOtherResults: ({ earlier }) => (earlier === undefined ? rulesForUnnoticedLosses : rules),
+  rerunWithoutChangedRows: ({ earlier }) => (earlier === undefined ? rulesForUnnoticedLosses : rules),
+  rerunAfterCaughtError: ({ earlier }) => (earlier === undefined ? rulesForUnnoticedLosses : rules),
+  serviceQueryTimeout: () => rulesAfterDroppedEnd,
+}
+
+/** Returns the rules violated by a plan's calls. */
+export function brokenRules(calls: readonly Call[]): string[] {
+  return calls.flatMap((call) => {
+    const limit = findLimit(call.earlier ?? call)
+    const ruleSet: Rules = limit === undefined ? rules : rulesByLimit[limit](call)
+    return Object.entries(ruleSet).flatMap(([name, isSatisfied]) => (isSatisfied(call) ? [] : [name]))
+  })
 }
 
 function isOutcomeOpen({ driver, attempts, error }: Call): boolean {
@@ -140,10 +176,13 @@ function isOutcomeOpen({ driver, attempts, error }: Call): boolean {
   )
 }
 
-const libraryCommits = ({ driver, plan }: Call): boolean => driver.name === '/data-api' || plan.role === 'consumer'
-const isAmbiguous = (error: unknown): boolean => error instanceof SqlError && error.kind === 'ambiguous'
+/** Checks the name because each build has its own class. */
+const findSqlErrorKind = (error: unknown): string | undefined =>
+  error instanceof Error && error.name === 'SqlError' ? (error as SqlError).kind : undefined
+const isAmbiguous = (error: unknown): boolean => findSqlErrorKind(error) === 'ambiguous'
 const invitesRetry = (error: unknown): boolean =>
-  error instanceof SqlError && ['not-executed', 'rolled-back', 'transaction-lost'].includes(error.kind)
+  ['not-executed', 'rolled-back', 'transaction-lost'].includes(findSqlErrorKind(error) ?? '')
+const hasRecordTimedOut = ({ trouble }: Call): boolean => trouble.kind === 'client timeout' && trouble.call === 'record'
 const allAttempts = ({ earlier, attempts }: Call): readonly Attempt[] => [...(earlier?.attempts ?? []), ...attempts]
 const findLastAttempt = (attempts: readonly Attempt[]): Attempt | undefined => attempts.at(-1)
 
@@ -162,22 +201,25 @@ const canUndo = (plan: Plan, steps: readonly Step[]): boolean =>
     if (step.kind === 'statement') {
       return step.verb === 'CALL' || (plan.usesSecondClient && step.by === 'second client')
     }
+    if (step.kind === 'all') {
+      return canUndo(plan, step.members)
+    }
     return step.kind === 'savepoint' || ('steps' in step && canUndo(plan, step.steps))
   })
 
 /** Describes a call for a failure message. */
-export function describeCall({ attempts, error, isSkippedAsDuplicate, stored }: Call): string {
-  const outcome =
-    error === undefined
-      ? isSkippedAsDuplicate
-        ? 'skipped a duplicate'
-        : 'returned'
-      : `threw ${(error as Error).message}`
+export function describeCall(call: Call): string {
+  const { attempts, error, isSkippedAsDuplicate, stored, lockWait, nextTransactions } = call
+  const outcome = isSkippedAsDuplicate ? 'skipped a duplicate' : describeEnd(error)
   return [
     ...attempts.map(
       ({ kept, errors }) => `An attempt kept [${kept.join(', ')}], and got [${errors.map(String).join('; ')}].`,
     ),
+    ...(lockWait?.timedOutSql ?? []).map((sql) => `This statement timed out: ${sql.slice(0, 80)}`),
     `The call ${outcome}.`,
+    ...nextTransactions.map((next) => `A later transaction ${describeEnd(next.error)}.`),
     `The database has [${stored.join(', ')}].`,
   ].join('\n')
 }
+
+const describeEnd = (error: unknown): string => (error === undefined ? 'returned' : `threw ${(error as Error).message}`)
