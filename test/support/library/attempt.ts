@@ -1,5 +1,5 @@
 // Each row, event and inbox record has a mark, such as "event 3 of attempt 1", that identifies it in the database.
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import type { DataApiTransaction } from '../../../src/client/drivers/data-api.js'
 import { lockRow, type PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
@@ -204,18 +204,23 @@ export class Attempt {
   async #inNestedTransaction({ steps, end }: SavepointStep): Promise<void> {
     const parentTx = this.#tx
     const keptBefore = [...this.kept]
-    let hasStarted = false
+    let running: Promise<void> | undefined
+    const runNestedSteps = async (innerTx: unknown): Promise<void> => {
+      this.#tx = innerTx
+      await this.#runSteps(steps)
+      if (end === 'roll back') {
+        throw ROLL_BACK
+      }
+    }
+
     try {
-      await this.game.driver.nest?.(parentTx, async (innerTx) => {
-        hasStarted = true
-        this.#tx = innerTx
-        await this.#runSteps(steps)
-        if (end === 'roll back') {
-          throw ROLL_BACK
-        }
-      })
+      await this.game.driver.nest?.(parentTx, (innerTx) => (running = runNestedSteps(innerTx)))
     } catch (error) {
-      this.#mustRethrow ||= !hasStarted && mustRethrowFailedStart(this.game.driver)
+      // Knex reports a failed SAVEPOINT but still runs the callback, whose steps must not get the parent's `tx`.
+      await nextTurn()
+      await Promise.allSettled([running])
+
+      this.#mustRethrow ||= running === undefined && mustRethrowFailedStart(this.game.driver)
       if (this.#mustRethrow) {
         throw error
       }

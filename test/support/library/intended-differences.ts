@@ -17,7 +17,8 @@ const intendedDifferences: readonly IntendedDifference[] = [
   {
     description: 'the inbox closes a connection whose rollback or queued commit timed out',
     releases: ['7fed6d97', 'f0597f63'],
-    appliesTo: (call) => call.plan.role === 'consumer' && hasDroppedEnd(call),
+    // With Prisma, the inbox watches the whole pool, so this also applies to a service that shares it.
+    appliesTo: (call) => (call.plan.role === 'consumer' || call.driver.entry === 'prisma') && hasDroppedEnd(call),
   },
   {
     description: "comments and strings don't exempt a rerun from being stopped",

@@ -8,6 +8,9 @@ import type { Call } from './player.js'
 const WRITING = 'docs/reference/writing.md'
 const CONSUMING = 'docs/reference/consuming.md'
 
+/** Allows for a plan's leading comment. */
+const ENDING_STATEMENT = /^(\/\*.*?\*\/|--.*\n)?(rollback|commit|release)/i
+
 export const limits = {
   restart: { page: WRITING, text: "Don't send `BEGIN`, `COMMIT` or `ROLLBACK` as SQL" },
   earlyEnd: { page: CONSUMING, text: 'If a handler ends its transaction' },
@@ -89,7 +92,7 @@ export function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [
 
 /** Returns whether `query_timeout` removed the end of a transaction or savepoint from the connection's queue. */
 export const hasDroppedEnd = ({ lockWait }: Call): boolean =>
-  lockWait?.timedOutSql.some((sql) => /^(rollback|commit|release)/i.test(sql)) === true
+  lockWait?.timedOutSql.some((sql) => ENDING_STATEMENT.test(sql)) === true
 
 /**
  * `caughtInvalidEvent`: Returns whether a `catch` on a write lets the transaction commit even if the callback has
