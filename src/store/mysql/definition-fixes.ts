@@ -1,4 +1,3 @@
-import { buildDuplicateCondition } from '../schema/definitions.js'
 import type { MigrationEngine } from '../schema/port.js'
 import { quotedSchema } from './sql-name.js'
 
@@ -36,9 +35,9 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
   const indexCounter = shouldIndexCounter ? `, ADD KEY (\`${counter.replaceAll('`', '``')}\`)` : ''
 
   // Without the key, a self-join would compare every pair of a consumer's records.
-  const newestDuplicates = `SELECT ${columns}, MAX(handled_at) AS handled_at FROM ${qualifiedTable} GROUP BY ${columns} HAVING COUNT(*) > 1`
+  const rankedRecords = `SELECT ${columns}, handled_at, RANK() OVER (PARTITION BY ${columns} ORDER BY handled_at DESC) AS place FROM ${qualifiedTable}`
   // A DELETE can only target an alias if the connection has a default database.
-  const deleteDuplicates = `DELETE ${qualifiedTable} FROM ${qualifiedTable} STRAIGHT_JOIN (${newestDuplicates}) later ON ${buildDuplicateCondition(key, table, 'later')}`
+  const deleteDuplicates = `DELETE ${qualifiedTable} FROM (${rankedRecords}) ranked STRAIGHT_JOIN ${qualifiedTable} USING (${columns}, handled_at) WHERE ranked.place > 1`
   return [
     SHORT_LOCK_WAIT,
     ...(table.startsWith('inbox') ? [deleteDuplicates] : []),
