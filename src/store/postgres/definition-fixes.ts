@@ -1,4 +1,4 @@
-import { buildDuplicateCondition, toRoutineName, type ChangedDefinition, type Fix } from '../schema/definitions.js'
+import { toRoutineName, type ChangedDefinition, type Fix } from '../schema/definitions.js'
 import type { MigrationEngine } from '../schema/port.js'
 import type { IndexDefinition } from '../schema/statements.js'
 import { becomeOwner } from './migration-session.js'
@@ -71,6 +71,13 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
     `CREATE UNIQUE INDEX CONCURRENTLY ${newIndex} ON ${outbox}.${table} ${definition}`,
     ...atomically(swap).statements,
   ]
+}
+
+/** Returns the condition that matches an inbox record `earlier` if `later` is a newer record with the same key. */
+function buildDuplicateCondition({ definition }: IndexDefinition, earlier: string, later: string): string {
+  const columns = definition.slice(1, -1).split(', ')
+  const conditions = columns.map((column) => `${earlier}.${column} = ${later}.${column}`)
+  return [...conditions, `${earlier}.handled_at < ${later}.handled_at`].join(' AND ')
 }
 
 function swapPrimaryKey(table: string, newIndex: string, oldConstraint: string | undefined): readonly string[] {

@@ -67,13 +67,6 @@ export function parseDefinitionKey(key: string): { readonly attribute: string; r
   return { attribute, object }
 }
 
-/** Returns the condition that matches an inbox record `earlier` if `later` is a newer record with the same key. */
-export function buildDuplicateCondition({ definition }: IndexDefinition, earlier: string, later: string): string {
-  const columns = definition.slice(1, -1).split(', ')
-  const conditions = columns.map((column) => `${earlier}.${column} = ${later}.${column}`)
-  return [...conditions, `${earlier}.handled_at < ${later}.handled_at`].join(' AND ')
-}
-
 /** Returns a routine's name without its kind or parameter types. */
 export const toRoutineName = (routine: string): string => routine.replaceAll(/^(FUNCTION|PROCEDURE) |\(.*/g, '')
 
