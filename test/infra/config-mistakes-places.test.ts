@@ -65,12 +65,12 @@ const mistakes: readonly Mistake[] = [
   [
     'a PostgreSQL version without the Data API',
     { cluster: { create: { engineVersion: '12.9' }, database: 'orders' } },
-    'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Received: "12.9"',
+    'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Later major versions are also allowed. Received: "12.9"',
   ],
   [
     'a minor version that is too old',
     { cluster: { create: { engineVersion: '17.2' }, database: 'orders' } },
-    'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Received: "17.2"',
+    'cluster.create.engineVersion must be a version of aurora-postgresql that supports the Data API and auto-pause: 13.15, 14.12, 15.7, 16.3, 17.4, 18.3, or a later minor version. Later major versions are also allowed. Received: "17.2"',
   ],
   [
     'a MySQL version without auto-pause',
