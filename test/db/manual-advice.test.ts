@@ -38,7 +38,7 @@ const recordSql = blocksBelow(...guide, 'sql').find((sql) =>
 const settings = readSection(...guide).includes('writing.md#the-sdks-retries')
   ? readSection('docs/reference/writing.md', "### The SDK's retries")
   : ''
-const maxAttempts = Number(/new RDSDataClient\(\{ maxAttempts: (\d+) \}\)/.exec(settings)?.[1] ?? 3)
+const maxAttempts = Number(/new RDSData\(\{ maxAttempts: (\d+) \}\)/.exec(settings)?.[1] ?? 3)
 const client = new RDSData({ ...api.clientConfig, maxAttempts })
 afterAll(() => client.destroy())
 
