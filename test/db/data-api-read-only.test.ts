@@ -113,6 +113,13 @@ describe.each([
 describe('outbox run through the Data API, when stopped on a read-only database,', () => {
   const countHeartbeats = async () => (await admin.query("SELECT 1 FROM outbox.passes WHERE kind = 'relay'")).length
 
+  async function listBusySessions() {
+    const sql = `SELECT pid FROM pg_stat_activity
+      WHERE datname = current_database() AND application_name = 'data-api'
+        AND (state <> 'idle' OR state_change > now() - interval '1 second')`
+    return isMysql ? [] : admin.query(sql)
+  }
+
   function startRelay() {
     const relay = startOutbox(['run', '--config', rig.file], environment)
     onTestFinished(() => relay.signal('SIGKILL'))
@@ -133,7 +140,11 @@ describe('outbox run through the Data API, when stopped on a read-only database,
     const earlierHeartbeats = await countHeartbeats()
     const relay = startRelay()
     await expect.poll(countHeartbeats).toBeGreaterThan(earlierHeartbeats)
+    // Change the setting between claims. If PostgreSQL ended a session during a claim, the relay would have to repeat it.
+    relay.signal('SIGSTOP')
+    await expect.poll(listBusySessions).toEqual([])
     await setReadOnly('ON')
+    relay.signal('SIGCONT')
     await relay.seen('database-stalled')
 
     relay.signal('SIGTERM')
