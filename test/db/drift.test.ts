@@ -223,6 +223,8 @@ describe.runIf(isMysql)('on MySQL', () => {
     await admin.query(`INSERT INTO ${table} (consumer, event_id, handled_at)
       WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 500)
       SELECT 'stock', n % 400, NOW() - INTERVAL n SECOND FROM numbers`)
+    // MySQL updates the statistics in the background. Until then, it scans a table that it believes to be empty.
+    await admin.query(`ANALYZE TABLE ${table}`)
     const { help = '' } = await checkSchema(schema)
 
     // Comparing every pair of the 500 records would examine over 100,000 rows.
