@@ -137,6 +137,19 @@ test('calling a missing procedure fails immediately with a permanent error', asy
   expect(database.api.requests).toHaveLength(1)
 })
 
+test.runIf(isMysql)("a write after a second client's deadlock doesn't hide the rollback", async () => {
+  const id = ++lastId
+  const committed = dataApi.transaction(async (tx) => {
+    await tx.execute(insertRow(id))
+    await dataApi.outbox.write(tx, buildEvents(id))
+    await database.fail('deadlock', bySecondClient(tx)).catch(() => undefined)
+    await dataApi.outbox.write(tx, buildEvents(id))
+  })
+
+  await expect(committed).rejects.toMatchObject({ errorName: 'TransactionAborted' })
+  expect(await database.storedBy(id)).not.toContain('row')
+})
+
 test.runIf(isMysql)(
   'a commit fails with TransactionAborted if a second client deadlocked in the transaction with autocommit off',
   async () => {

@@ -191,7 +191,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     file: PROOFS,
     find: 'const [first] = this.#selectBestEntries()',
     replace: 'const first = this.#selectBestEntries().at(-1)',
-    killers: PLANS,
+    killers: example("a write after a second client's deadlock"),
   },
   {
     name: 'take-a-savepoint-for-an-abort',
