@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, inject, onTestFinished, test } from 'vitest'
+import { expect, inject, test } from 'vitest'
 import { startOutbox } from '../support/commands/outbox-command.js'
+import { createTestFolder } from '../support/commands/temporary-folder.js'
 
 /** Writes a misspelled type, and then more events just before it exits. */
 const service = `
@@ -19,8 +19,7 @@ const service = `
 
 test('outbox local reports each unrouted type and unknown destination once', async () => {
   const engine = (inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql'
-  const folder = mkdtempSync(path.join(tmpdir(), 'outbox-unrouted-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTestFolder()
   const configFile = path.join(folder, 'outbox.json')
   const destinations = { parcels: { type: 'sqs', create: {} } }
   writeFileSync(configFile, JSON.stringify({ destinations, routes: [{ eventType: 'ParcelSent', to: 'parcels' }] }))

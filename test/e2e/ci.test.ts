@@ -1,9 +1,9 @@
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, cpSync, mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { createTestFolder } from '../support/commands/temporary-folder.js'
 
 /** Replaces the installers and package managers so that nothing is downloaded. */
 const OFFLINE_FUNCTIONS = `
@@ -16,8 +16,7 @@ const OFFLINE_FUNCTIONS = `
 
 /** Runs a copy of `.ci/run` with additional shell definitions. */
 function runCi(definitions: string, ...stages: string[]): SpawnSyncReturns<string> {
-  const root = mkdtempSync(path.join(tmpdir(), 'ci-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+  const root = createTestFolder()
   cpSync('.ci', path.join(root, '.ci'), { recursive: true })
   mkdirSync(path.join(root, 'node_modules'))
   appendFileSync(path.join(root, '.ci/full-stages.sh'), OFFLINE_FUNCTIONS + definitions)

@@ -1,5 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import {
@@ -17,6 +16,7 @@ import { DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { afterAll, describe, expect, it } from 'vitest'
 import { READ_TIMEOUT_MS } from '../../src/destinations/shared/destination-check.js'
 import { resolveBuiltFile } from '../../src/local/lambda/package-root.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { handlerProcess } from '../support/local-stack/handler-process.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
@@ -29,8 +29,7 @@ const events = new EventBridgeClient(sdkOptions(stack.description.endpoint))
 afterAll(() => events.destroy())
 
 // Extend the check's timeout because a new process's first SDK call can exceed it on a busy machine.
-const folder = await mkdtemp(path.join(tmpdir(), 'outbox-destination-check-'))
-afterAll(() => rm(folder, { recursive: true }))
+const folder = createSuiteFolder()
 const modulePath = path.join(folder, 'index.mjs')
 await writeFile(
   modulePath,

@@ -1,10 +1,10 @@
 // Runs the service and consumer from docs/guide/other-libraries.md as separate database users with the guide's grants.
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { runUntilExit } from '../support/commands/packed-package.js'
+import { createTestFolder } from '../support/commands/temporary-folder.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
@@ -44,8 +44,7 @@ test(
   'with Drizzle on the Data API, a repeated request and a repeated message take effect once',
   { timeout: 120_000 },
   async () => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'outbox-drizzle-'))
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    const folder = createTestFolder()
     mkdirSync(path.join(folder, 'node_modules'))
     symlinkSync(process.cwd(), path.join(folder, 'node_modules/aurora-outbox-relay'))
     symlinkSync(path.resolve('node_modules/drizzle-orm'), path.join(folder, 'node_modules/drizzle-orm'))

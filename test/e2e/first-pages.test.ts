@@ -1,7 +1,5 @@
 // Joins the code from the deploy, write and consume guides, as a reader who pastes them into one app would.
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { SQS } from '@aws-sdk/client-sqs'
 import { CfnOutput, Duration, Stack } from 'aws-cdk-lib'
@@ -17,6 +15,7 @@ import * as library from '../../src/client/drivers/data-api.js'
 import { compilePattern } from '../../src/local/eventbridge/pattern.js'
 import { startLocalStack } from '../../src/local/index.js'
 import { blocksBelow } from '../support/commands/manual-steps.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 import { runExample } from '../support/manual/run-example.js'
 
@@ -35,8 +34,7 @@ class InlineFunction extends LambdaFunction {
 }
 
 // Build one stack from the guides, and record the props that the local stack has to repeat.
-const assembly = mkdtempSync(path.join(tmpdir(), 'outbox-first-pages-'))
-afterAll(() => rmSync(assembly, { recursive: true, force: true }))
+const assembly = createSuiteFolder()
 const shop = new Stack(createApp(assembly), 'Shop')
 const OutboxRelay = vi.fn(function (scope: Stack, id: string, props: constructs.OutboxRelayProps) {
   return new constructs.OutboxRelay(scope, id, props)

@@ -1,16 +1,15 @@
 import { execFile } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { operatorRig } from '../support/commands/operator-rig.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 
 const { environment } = await operatorRig()
 
 // Install the package with symlinked dependencies, as pnpm does.
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-linked-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 for (const part of ['dist/esm', 'package.json']) {
   cpSync(part, path.join(folder, part), { recursive: true })
 }

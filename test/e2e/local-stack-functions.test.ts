@@ -1,5 +1,4 @@
-import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
@@ -8,6 +7,7 @@ import { isAlive } from '../../src/local/server/processes.js'
 import { discardLocalProcesses, startLocalProcess } from '../support/local-stack/local-process.js'
 import { sumLocalBacklog, outboxClients, type OutboxClients } from '../support/local-stack/outbox-clients.js'
 import { listDescendants } from '../support/commands/leftovers.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 
 interface Invocation {
   readonly result: object | null
@@ -188,16 +188,8 @@ describe('a local stack', () => {
 })
 
 describe('a local stack with custom options', () => {
-  let directory: string
-  beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'outbox-stack-test-'))
-    // When tests run as root, PostgreSQL runs as another user that needs access to the directory.
-    await chmod(directory, 0o755)
-  })
-  afterAll(async () => {
-    await discardLocalProcesses()
-    await rm(directory, { recursive: true, force: true })
-  })
+  const directory = createSuiteFolder()
+  afterAll(() => discardLocalProcesses())
   const baseOptions = { port: 0, relays: 0 } as const
 
   it("uses the destinations, routes and source from a deployment's configuration", async () => {

@@ -1,12 +1,11 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 
 const bin = path.resolve(import.meta.dirname, '../../dist/esm/bin/outbox.js')
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-output-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 
 /** Runs a shell script where `outbox` refers to the built CLI. */
 function runShell(script: string): Promise<{ readonly code: unknown; readonly err: string }> {

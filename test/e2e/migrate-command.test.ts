@@ -1,17 +1,16 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { schemaVersion } from '../../src/store/shared/check-schema.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { operatorRig } from '../support/commands/operator-rig.js'
 import { runOutbox } from '../support/commands/outbox-command.js'
+import { createTestFolder } from '../support/commands/temporary-folder.js'
 
 const { run, query, api, environment } = await operatorRig()
 
 test("outbox migrate --config records a destination's queue URL in the database that the file specifies", async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = createTestFolder()
   const file = path.join(folder, 'outbox.json')
 
   const cluster = { clusterArn: api.resourceArn, secretArn: api.secretArn, database: api.database }
@@ -26,8 +25,7 @@ test("outbox migrate --config records a destination's queue URL in the database 
 })
 
 test('outbox migrate --config keeps a renamed destination paused and moves its backlog to the new name', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = createTestFolder()
   const file = path.join(folder, 'outbox.json')
 
   const migrateDestination = async (name: string) => {
@@ -68,8 +66,7 @@ test('outbox migrate --print --from prints an upgrade script only for a released
 })
 
 test('outbox migrate --config warns if two destinations send different formats to the same queue', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = createTestFolder()
   const file = path.join(folder, 'outbox.json')
   const second = { type: 'sqs', queueArn: 'arn:aws:sqs:us-east-1:000000000000:shipping' }
   const destinations = { shipping: { ...second, format: 'raw' }, second }

@@ -1,24 +1,17 @@
-import { chmod, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import pg from 'pg'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it } from 'vitest'
 import type { LocalState } from '../../src/local/stack.js'
 import { sumLocalBacklog } from '../support/local-stack/outbox-clients.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-stack/local-process.js'
 import { readQueue } from '../support/destinations/queue-reader.js'
 
-let directory: string
+const directory = createSuiteFolder()
 const clients: pg.Client[] = []
-beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'outbox-plain-sql-test-'))
-  // When tests run as root, PostgreSQL runs as another user that needs access to the directory.
-  await chmod(directory, 0o755)
-})
 afterAll(async () => {
   await Promise.all(clients.map((client) => client.end().catch(() => undefined)))
   await discardLocalProcesses()
-  await rm(directory, { recursive: true, force: true })
 })
 
 /** Opens a plain SQL connection, like `psql "$databaseUrl"`, optionally as another user. */

@@ -1,7 +1,6 @@
 // Runs the code blocks of "Replace a dual write", and of the pages that build on its service.
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { compileFunction } from 'node:vm'
@@ -19,8 +18,9 @@ import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambd
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { transformSync } from 'esbuild'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import * as constructs from '../../lib/index.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
@@ -43,8 +43,7 @@ const [tracedWrite = ''] = getCodeBlocks('guide/tracing.md#Continue an X-Ray tra
 const [devScript = ''] = getCodeBlocks('reference/local.md#Run your consumer')
 
 const run = promisify(execFile)
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-dual-write-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const folder = createSuiteFolder()
 
 /** Creates a project that has this package installed, and returns its path. */
 function createProject(files: Record<string, string>): string {

@@ -1,18 +1,18 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import type { OutboxStore } from '../../src/core/ports/index.js'
 import { measureBacklog } from '../../src/core/relay/monitor-checks.js'
 import { ProcessTelemetry } from '../../src/runtime/process/telemetry.js'
 import { prometheusMetrics } from '../../src/telemetry/prometheus.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 
 const bin = execFileSync('scripts/fetch-tool.sh', ['promtool', path.join(tmpdir(), 'outbox-tools')], {
   encoding: 'utf8',
 }).trim()
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-rules-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 
 function expectSuccess(args: readonly string[], input?: string): void {
   const { status, stdout, stderr } = spawnSync(path.join(bin, 'promtool'), args, { input, encoding: 'utf8' })

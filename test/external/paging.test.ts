@@ -1,13 +1,14 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { json } from 'node:stream/consumers'
-import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { pickFreePort, listenLocally } from '../../scripts/support/ports.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 
 const toolPath = (tool: string, program = tool): string =>
   path.join(
@@ -16,8 +17,7 @@ const toolPath = (tool: string, program = tool): string =>
   )
 const promtool = toolPath('promtool')
 const amtool = toolPath('amtool')
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-paging-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 
 const CONFIG = 'deploy/prometheus/alertmanager.yml'
 const RULES = path.resolve('deploy/prometheus/outbox.rules.yml')

@@ -1,10 +1,10 @@
-import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import pg from 'pg'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { buildRelease } from '../rigs/releases/build-release.js'
 import { startLocalStack } from '../../src/local/stack.js'
+import { createTestFolder } from '../support/commands/temporary-folder.js'
 import { discardLocalProcesses, startLocalProcess } from '../support/local-stack/local-process.js'
 import { outOfOrder, readQueue } from '../support/destinations/queue-reader.js'
 import { importReleased } from './format1-rig.js'
@@ -22,9 +22,7 @@ async function query(url: string, sql: string): Promise<unknown[]> {
 }
 
 test("outbox local --data delivers a legacy outbox's pending events and a later insert in order", async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-format1-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
-  await chmod(folder, 0o755)
+  const folder = createTestFolder()
   const dataDirectory = path.join(folder, 'data')
 
   const insert = (

@@ -7,11 +7,12 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { createApp } from '../support/deployment/cdk-app.js'
-import { firstRelease, loadReleased, scratchFolder } from './programs-support.js'
+import { firstRelease, loadReleased } from './programs-support.js'
 
 const released = loadReleased('lib/index.js') as typeof current
-const scratch = await scratchFolder()
+const scratch = createSuiteFolder()
 const readJson = (file: string): unknown => JSON.parse(readFileSync(path.join(firstRelease, file), 'utf8'))
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
 const newApp = (): App => createApp(mkdtempSync(path.join(scratch, 'app-')), context)

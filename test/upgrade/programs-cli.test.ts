@@ -5,12 +5,13 @@ import * as currentCli from '../../src/cli/main.js'
 import * as currentLocal from '../../src/local/index.js'
 import { fakeTerminal } from '../support/commands/fake-terminal.js'
 import { runOutbox } from '../support/commands/outbox-command.js'
-import { buildLegacyEnvironment, loadReleased, runSql, scratchFolder } from './programs-support.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
+import { buildLegacyEnvironment, loadReleased, runSql } from './programs-support.js'
 
 // The same script runs on both releases, and 6b76a10's output is the expectation.
 const releasedCli = loadReleased('src/cli/main.js') as typeof currentCli
 const releasedLocal = loadReleased('src/local/stack.js') as typeof currentLocal
-const configFile = path.join(await scratchFolder(), 'relay.json')
+const configFile = path.join(createSuiteFolder(), 'relay.json')
 const id = (number: number): string => `0197f3a2-7c1e-7d33-9a3b-${String(number).padStart(12, '0')}`
 
 /**

@@ -6,14 +6,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import * as inboxModule from '../../src/compat/inbox.js'
 import * as currentLocal from '../../src/local/index.js'
 import * as writerModule from '../../src/compat/writer.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { runOutbox } from '../support/commands/outbox-command.js'
 import { readQueue } from '../support/destinations/queue-reader.js'
-import { buildLegacyEnvironment, firstRelease, loadReleased, runSql, scratchFolder } from './programs-support.js'
+import { buildLegacyEnvironment, firstRelease, loadReleased, runSql } from './programs-support.js'
 
 const { createDataApiDatabase, createOutbox, createRdsDataClient, KeyBusyError } = writerModule
 const releasedLocal = loadReleased('src/local/stack.js') as typeof currentLocal
-const project = await scratchFolder()
+const project = createSuiteFolder()
 const example = path.join(project, 'place-order.mjs')
 const event = { eventType: 'Paid', payload: {} }
 

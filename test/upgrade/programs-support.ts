@@ -1,9 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import pg from 'pg'
-import { afterAll } from 'vitest'
 import { buildRelease } from '../rigs/releases/build-release.js'
 import type { LocalStack } from '../../src/local/index.js'
 
@@ -13,13 +10,6 @@ export const firstRelease = await buildRelease('6b76a10')
 /** Loads a built module of 6b76a10 with Node's own loader. */
 export function loadReleased(file: string): unknown {
   return createRequire(import.meta.url)(path.join(firstRelease, 'dist/esm', file))
-}
-
-/** Creates a folder that is removed after the file's tests. */
-export async function scratchFolder(): Promise<string> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-programs-'))
-  afterAll(() => rm(folder, { recursive: true, force: true }))
-  return folder
 }
 
 /** Returns the variables that `outbox local` of 6b76a10 printed. */

@@ -1,8 +1,6 @@
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { rm } from 'node:fs/promises'
 import { type App, Aspects, CfnResource, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { EventBus } from 'aws-cdk-lib/aws-events'
@@ -12,11 +10,12 @@ import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambd
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
 import { getWarningIds } from '../infra/synthesis.js'
 import { STATEFUL_RESOURCES } from '../rigs/releases/baseline/resources.js'
 import { buildRelease } from '../rigs/releases/build-release.js'
+import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 import { latestRelease, releasesToTest, schemaVersions, type ReleasedCommit } from './support/releases.js'
 
@@ -40,8 +39,7 @@ for (const commit of listReleasesSince(RELEASE_0_6)) {
 const folder = await buildRelease(RELEASE_0_6)
 const readJson = (file: string): object => JSON.parse(readFileSync(path.join(folder, file), 'utf8')) as object
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
-const scratch = mkdtempSync(path.join(tmpdir(), 'outbox-stack-resources-'))
-afterAll(() => rm(scratch, { recursive: true, force: true }))
+const scratch = createSuiteFolder()
 
 /** Alarms and filters must not be replaced either. A new alarm loses its state, and a new filter misses events. */
 const REPLACING_PROPERTIES = {

@@ -1,10 +1,9 @@
 // Unlike the local Data API, Aurora's probably prepares every statement (docs/reference/verified.md). Each test runs
 // one component on a local stack and then asks MySQL to prepare the statements it sent.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createConnection } from 'mysql2/promise'
-import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { createProgram, runCli } from '../../../src/cli/main.js'
 import {
   createDataApiDatabase,
@@ -26,6 +25,7 @@ import { dropServiceLogin, installServiceUser } from '../../../src/operations/in
 import { generatePassword } from '../../../src/secrets/login.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import { longTimeouts } from '../../support/commands/relay-process.js'
+import { createTestFolder } from '../../support/commands/temporary-folder.js'
 import { MYSQL_FOR_DEBEZIUM } from '../../support/destinations/kafka-connect.js'
 import { sdkOptions } from '../../support/local-stack/local-services.js'
 import { startTestStack } from '../../support/local-stack/test-stack.js'
@@ -253,8 +253,7 @@ test('MySQL can prepare every statement from the "outbox refused" command but no
 })
 
 test('MySQL can prepare every statement for a Debezium destination except trigger changes', async () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'outbox-prepared-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTestFolder()
   const file = path.join(folder, 'outbox.json')
   writeFileSync(
     file,

@@ -1,23 +1,21 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
-import { chmod, chown, cp, mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { chown, cp, mkdir, mkdtemp, readdir, stat, writeFile } from 'node:fs/promises'
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import pg from 'pg'
-import { afterAll, afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it } from 'vitest'
 import { locateInstalledBinaries, prepareBinaries } from '../../../src/local/postgres/binaries.js'
 import { isAlive } from '../../../src/local/server/processes.js'
 import { startPostgres, type LocalPostgres } from '../../../src/local/postgres/server.js'
+import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 
 const run = promisify(execFile)
 const isRoot = process.getuid?.() === 0
 const NOBODY = 65_534
-const scratch = await mkdtemp(join(tmpdir(), 'outbox-launcher-test-'))
-await chmod(scratch, 0o755)
-afterAll(() => rm(scratch, { recursive: true, force: true }))
+const scratch = createSuiteFolder()
 
 const started: LocalPostgres[] = []
 const start = async (options?: Parameters<typeof startPostgres>[0]) => {

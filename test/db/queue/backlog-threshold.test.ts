@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { handleCall } from '../../../src/console/handlers.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { createTestFolder } from '../../support/commands/temporary-folder.js'
 import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('backlog_threshold')
@@ -22,8 +22,7 @@ async function outbox(...args: readonly string[]): Promise<string> {
 }
 
 async function migrate(outboxThresholdSeconds: number, partnerThresholdSeconds: number | undefined): Promise<void> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-threshold-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = createTestFolder()
 
   const hook = { type: 'webhook', url: 'https://example.com' }
   const destinations = { 'partner.eu': { ...hook, backlogAgeSeconds: partnerThresholdSeconds }, payments: hook }

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeEach, expect, test } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
@@ -15,13 +14,13 @@ import { createMonitor } from '../../../src/runtime/monitor.js'
 import { listRefusedRows } from '../../../src/store/adoption/refused-rows.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { fakeTerminal, runOnDatabase } from '../../support/commands/fake-terminal.js'
+import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('refused_rows')
 const ownerUrl = rig.url
 await rig.reset(['queue'], [{ eventType: '*', to: 'queue' }])
-const folder = await mkdtemp(path.join(tmpdir(), 'outbox-refused-'))
-afterAll(() => rm(folder, { recursive: true }))
+const folder = createSuiteFolder()
 
 /** Creates a user with only this role and returns its connection URL. */
 async function createUser(role: string): Promise<string> {

@@ -1,11 +1,11 @@
 // The installation that procedures run against. Traffic is driven by steps instead of time, so failures are
 // reproducible.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import { longTimeouts } from '../commands/relay-process.js'
+import { createTestFolder } from '../commands/temporary-folder.js'
 import type { ShopDatabase } from './database.js'
 import { type Relay, startRelay } from './relay.js'
 import { type Shell, openShell } from './shell.js'
@@ -52,8 +52,7 @@ const DAY_MS = 86_400_000
  * `archive`, which receives every routed event. `shipping` uses the `raw` format, and its consumer has no inbox.
  */
 export async function openShop(database: ShopDatabase): Promise<Shop> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-procedures-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = createTestFolder()
   await database.empty()
 
   const targets = await startTargets(database)

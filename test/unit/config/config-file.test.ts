@@ -1,19 +1,16 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { CloudEvent } from 'cloudevents'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { parsePartialConfig, type PartialConfig, parseStackConfig } from '../../../src/config/file/parse.js'
 import { useConfigFile } from '../../../src/config/file/read.js'
 import { findLikelyMistakes } from '../../../src/config/likely-mistakes.js'
 import { renderConfigSchema } from '../../../scripts/config-schema.js'
+import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-config-'))
+const folder = createSuiteFolder()
 const file = path.join(folder, 'outbox.json')
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
 
 function read(contents: string | Buffer): { readonly config: PartialConfig; readonly warnings: readonly string[] } {
   writeFileSync(file, contents)

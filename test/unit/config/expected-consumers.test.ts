@@ -1,20 +1,19 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { upgradeConfig } from '../../../src/compat/config.js'
 import { parseProcessConfig } from '../../../src/config/file/process-config.js'
 import { useConfigFile } from '../../../src/config/file/read.js'
 import { findLikelyMistakes } from '../../../src/config/likely-mistakes.js'
+import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 
 const consumers = { stock: ['OrderPlaced'] }
 const destinations = { hook: { type: 'webhook', url: 'https://example.com' } }
 const buildConsumers = (count: number) =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`consumer-${index}`, ['OrderPlaced']]))
 
-const folder = mkdtempSync(path.join(tmpdir(), 'outbox-consumers-'))
+const folder = createSuiteFolder()
 const file = path.join(folder, 'outbox.json')
-afterAll(() => rmSync(folder, { recursive: true }))
 
 /** Writes and reads a file, like `outbox run`. */
 function parse(alarms: object | undefined) {

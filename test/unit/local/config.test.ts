@@ -1,15 +1,13 @@
 import { readdirSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { destinationTypes } from '../../../src/destinations/kinds.js'
 import { readLocalConfig } from '../../../src/local/config/local-config.js'
+import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 
 describe("a deployment's configuration file in the local stack", () => {
-  let directory: string
-  beforeAll(async () => void (directory = await mkdtemp(join(tmpdir(), 'outbox-config-test-'))))
-  afterAll(() => rm(directory, { recursive: true }))
+  const directory = createSuiteFolder()
 
   it.each(readdirSync('examples/config'))('examples/config/%s is accepted unchanged', (name) => {
     const { routing } = readLocalConfig(join('examples/config', name))

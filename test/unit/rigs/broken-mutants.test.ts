@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { findBrokenMutants } from '../../rigs/mutants/broken.js'
 import type { Mutant } from '../../rigs/mutants/mutant.js'
+import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 
 const FILES = {
   'lease.ts': 'export interface Lease { seconds: number }',
@@ -21,8 +21,7 @@ const FILES = {
   'renew.sql': 'CREATE FUNCTION renew(p_seconds integer) RETURNS integer RETURN 100',
 }
 
-const root = mkdtempSync(path.join(tmpdir(), 'broken-mutants-'))
-afterAll(() => rmSync(root, { recursive: true }))
+const root = createSuiteFolder()
 for (const [file, text] of Object.entries(FILES)) {
   writeFileSync(path.join(root, file), text)
 }
