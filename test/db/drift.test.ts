@@ -220,16 +220,18 @@ describe.runIf(isMysql)('on MySQL', () => {
     const schema = await install()
     const table = `${schema}.inbox_events`
     await admin.query(`ALTER TABLE ${table} DROP PRIMARY KEY, ADD id BIGINT AUTO_INCREMENT PRIMARY KEY`)
+    // Keep the statistics of the empty table, as MySQL does for a while after a bulk load.
+    await admin.query(`ALTER TABLE ${table} STATS_AUTO_RECALC = 0`)
     await admin.query(`INSERT INTO ${table} (consumer, event_id, handled_at)
       WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 500)
       SELECT 'stock', n % 400, NOW() - INTERVAL n SECOND FROM numbers`)
-    // MySQL updates the statistics in the background. Until then, it scans a table that it believes to be empty.
-    await admin.query(`ANALYZE TABLE ${table}`)
     const { help = '' } = await checkSchema(schema)
 
     // Comparing every pair of the 500 records would examine over 100,000 rows.
     const session = await openSession()
-    await session.query(/DELETE [^;]*/.exec(help)?.[0] ?? '')
+    for (const statement of help.match(/(ANALYZE|DELETE) [^;]*/g) ?? []) {
+      await session.query(statement)
+    }
     const reads = await session.query("SHOW SESSION STATUS LIKE 'Handler_read%'")
     expect(reads.reduce((sum, row) => sum + Number(row['Value']), 0)).toBeLessThan(10_000)
 

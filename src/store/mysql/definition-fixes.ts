@@ -38,9 +38,11 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
   const rankedRecords = `SELECT ${columns}, handled_at, RANK() OVER (PARTITION BY ${columns} ORDER BY handled_at DESC) AS place FROM ${qualifiedTable}`
   // A DELETE can only target an alias if the connection has a default database.
   const deleteDuplicates = `DELETE ${qualifiedTable} FROM (${rankedRecords}) ranked STRAIGHT_JOIN ${qualifiedTable} USING (${columns}, handled_at) WHERE ranked.place > 1`
+  // With outdated statistics, the DELETE scans the table once for each duplicate.
+  const analyze = `ANALYZE TABLE ${qualifiedTable}`
   return [
     SHORT_LOCK_WAIT,
-    ...(table.startsWith('inbox') ? [deleteDuplicates] : []),
+    ...(table.startsWith('inbox') ? [analyze, deleteDuplicates] : []),
     `ALTER TABLE ${qualifiedTable} ${replace} ${definition}${indexCounter}, LOCK=NONE`,
   ]
 }
