@@ -63,7 +63,7 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
   const swap = isPrimary
     ? swapPrimaryKey(`${outbox}.${table}`, newIndex, installed.get(`primary key name ${table}`))
     : swapIndex(outbox, newIndex, key)
-  const deleteDuplicates = `DELETE FROM ${outbox}.${table} earlier USING ${outbox}.${table} later WHERE ${buildDuplicateCondition(key, 'earlier', 'later')}`
+  const deleteDuplicates = `DELETE FROM ${outbox}.${table} earlier USING ${outbox}.${table} later WHERE ${buildDuplicateCondition(key)}`
   return [
     ...(table.startsWith('inbox') ? [deleteDuplicates] : []),
     // A failed attempt leaves an invalid index behind.
@@ -74,10 +74,10 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
 }
 
 /** Returns the condition that matches an inbox record `earlier` if `later` is a newer record with the same key. */
-function buildDuplicateCondition({ definition }: IndexDefinition, earlier: string, later: string): string {
+function buildDuplicateCondition({ definition }: IndexDefinition): string {
   const columns = definition.slice(1, -1).split(', ')
-  const conditions = columns.map((column) => `${earlier}.${column} = ${later}.${column}`)
-  return [...conditions, `${earlier}.handled_at < ${later}.handled_at`].join(' AND ')
+  const conditions = columns.map((column) => `earlier.${column} = later.${column}`)
+  return [...conditions, 'earlier.handled_at < later.handled_at'].join(' AND ')
 }
 
 function swapPrimaryKey(table: string, newIndex: string, oldConstraint: string | undefined): readonly string[] {
