@@ -2,7 +2,7 @@
 // an entry once the ledger has a release that includes the change.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
 import { hasDroppedEnd } from './limits.js'
-import { exceedsRequestSize, isNeverAwaited } from './plans.js'
+import { exceedsRequestSize, isNeverAwaited, type Step } from './plans.js'
 import type { Call } from './player.js'
 
 interface IntendedDifference {
@@ -32,7 +32,19 @@ const intendedDifferences: readonly IntendedDifference[] = [
     appliesTo: ({ plan }) =>
       plan.steps.some((step) => isNeverAwaited(step) && step.handling === 'caught' && exceedsRequestSize(step)),
   },
+  {
+    description: 'an oversized write fails later, so Promise.all reports an invalid write first',
+    releases: ['f0597f63'],
+    appliesTo: ({ plan }) => plan.steps.some(combinesOversizedAndInvalidWrites),
+  },
 ]
+
+function combinesOversizedAndInvalidWrites(step: Step): boolean {
+  const writes = step.kind === 'all' ? step.members.filter((member) => member.kind === 'write') : []
+  return (
+    writes.some(exceedsRequestSize) && writes.some((write) => write.defect !== undefined && !exceedsRequestSize(write))
+  )
+}
 
 /** Returns whether an intended change can explain why this call's outcome in `release` differs from today's. */
 export function mayDiffer(release: string, call: Call): boolean {
