@@ -1,6 +1,7 @@
 // The database that plans run against. It injects faults without real waits and reports what each plan stored.
 import { RDSData } from '@aws-sdk/client-rds-data'
 import { afterAll } from 'vitest'
+import { waitFor } from '../../../scripts/support/poll.js'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { isMysql, mysqlUrl } from '../database/engine.js'
@@ -123,6 +124,16 @@ export class PlanDatabase {
     }
     const rivalEnds = this.rival.query(lockRow(1)).finally(() => this.rival.query('ROLLBACK'))
     return send(lockRow(2)).finally(() => rivalEnds)
+  }
+
+  /** Rolls back the Data API's open transactions, as it would after three idle minutes. */
+  async expireTransactions(): Promise<void> {
+    await waitFor('the open transactions end', { seconds: 20, intervalMs: 10, ignoreErrors: true }, async () => {
+      for (const { id } of this.api.dataApi.openTransactions()) {
+        await this.sdk.rollbackTransaction({ ...this.target, transactionId: id })
+      }
+      return true
+    })
   }
 
   /** Makes the Data API lose its next call, or its next commit. */

@@ -25,6 +25,10 @@ export const limits = {
   failedNestedStart: { page: CONSUMING, text: "if it can't start a nested one" },
   overlapOnDataApi: { page: WRITING, text: 'with Drizzle you must await each statement before sending the next' },
   rollbackWhileRunning: { page: WRITING, text: 'The Data API rejects a rollback while a statement is running' },
+  deadlineDuringRecord: {
+    page: CONSUMING,
+    text: 'stays locked if the deadline passes while the inbox is inserting it',
+  },
   serviceQueryTimeout: {
     page: 'docs/guide/other-libraries.md',
     text: "the writer can't protect your service's transactions",
@@ -115,6 +119,10 @@ export const canOverlapCalls = ({ name }: Driver): boolean => name !== 'Drizzle 
 /** `rollbackWhileRunning`: Only `/data-api` waits for a running statement before it rolls back. */
 export const canGiveUpOnCall = ({ name }: Driver): boolean =>
   name !== 'Drizzle on the Data API' && name !== 'joinTransaction'
+
+/** `deadlineDuringRecord`: Drizzle sends its rollback only once, and the Data API rejects it during the insert. */
+export const mayLeaveRecordLocked = ({ driver, trouble, attempts }: Call): boolean =>
+  driver.name === 'Drizzle on the Data API' && trouble.kind === 'deadline' && attempts.length === 0
 
 /** `unawaitedWrite` and `lateStatement`: Returns whether the caller must await all calls before it returns or throws. */
 export const mustAwaitCalls = (game: Pick<Game, 'driver' | 'plan'>): boolean =>

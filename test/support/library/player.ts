@@ -3,7 +3,7 @@ import type { HandleOptions } from '../../../src/client/inbox/inbox.js'
 import { Attempt, type CallState, type Game } from './attempt.js'
 import type { PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
-import { mustAwaitCalls } from './limits.js'
+import { mayLeaveRecordLocked, mustAwaitCalls } from './limits.js'
 import { LockWait } from './lock-wait.js'
 import { exceedsRequestSize, isNeverAwaited, mapWrites, type Plan, type PlannedFault, type Role } from './plans.js'
 
@@ -43,6 +43,9 @@ export async function play(database: PlanDatabase, driver: Driver, planned: Plan
   const game: Game = { database, driver, plan, id: ++plansPlayed }
   database.api.requests.length = 0
   const first = await call(game, plan.trouble, undefined)
+  if (mayLeaveRecordLocked(first)) {
+    await database.expireTransactions()
+  }
   return plan.role === 'consumer' && first.error !== undefined
     ? [first, await call(game, { kind: 'none' }, first)]
     : [first]
