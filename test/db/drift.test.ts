@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import { openDatabase } from '../../src/db/open-database.js'
+import { withEmptySearchPath } from '../../src/db/shared/empty-search-path.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
 import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store.js'
@@ -299,16 +300,23 @@ describe.runIf(!isMysql)('on PostgreSQL', () => {
     })
   })
 
-  test('a migration finishes in time if a table lock blocks the comparison', async () => {
+  test.each([
+    ['a direct connection', () => undefined],
+    // As in the CLI, each statement has a transaction, whose rollback waits for that statement.
+    ['the Data API', () => withEmptySearchPath(api.databaseAs())],
+  ])('a migration through %s finishes in time if a table lock blocks the comparison', async (_, open) => {
     const schema = await install()
     const maintenance = await openSession()
     await maintenance.script(`BEGIN; LOCK TABLE ${schema}.inbox_events`)
-    const context = { ...rig.context(schema), deadline: deadlineAfter(systemClock, 8_000) }
+    const context = { ...rig.context(schema, open()), deadline: deadlineAfter(systemClock, 12_000) }
 
     expect(await migrate(context.database, context)).toMatchObject({
       applied: [],
       warnings: [like('could not compare')],
     })
+
+    const waiters = `SELECT pid FROM pg_locks WHERE relation = '${schema}.inbox_events'::regclass AND NOT granted`
+    await expect.poll(() => admin.query(waiters), { timeout: 5_000 }).toEqual([])
   })
 
   test('the fix for a cached sequence also discards the values that sessions have reserved', async () => {

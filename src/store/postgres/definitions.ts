@@ -7,13 +7,17 @@ import { quotedSchema } from './sql-name.js'
 /**
  * The server formats definitions according to the session's settings, so `settings` overrides them until the statement's
  * transaction ends. Each query that formats a definition selects from it, which makes it run first.
+ *
+ * Formatting also locks the table. The server must end that wait because the Data API can't cancel a statement, and
+ * the rollback would wait for it beyond the comparison's deadline.
  */
 const definitionsSql = `
   WITH settings AS MATERIALIZED (
     SELECT set_config('search_path', 'pg_catalog, ' || quote_ident(CAST(:schema AS text)) || ', pg_temp', true),
            set_config('TimeZone', 'UTC', true),
            set_config('DateStyle', 'ISO', true),
-           set_config('quote_all_identifiers', 'off', true)
+           set_config('quote_all_identifiers', 'off', true),
+           set_config('lock_timeout', '500ms', true)
   ),
   relations AS (
     SELECT c.oid, CAST(c.relname AS text) AS name, c.relkind, c.relpersistence, c.relrowsecurity
