@@ -1,3 +1,4 @@
+import { formatDeliveryError } from '../../operations/format/text.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import type { QueuedGroup } from '../../store/list/queued-groups.js'
 import { eventsAddress } from './shared/address.js'
@@ -45,8 +46,8 @@ export function Groups({ groups, filter }: { readonly groups: readonly QueuedGro
               <td data-name="At">{destinationLabel(destination)}</td>
               <td>{eventType ?? 'several'}</td>
               <td class="error">
-                <span class="short" title={error ?? ''}>
-                  {errorCode !== null && <strong>{errorCode}</strong>} {error}
+                <span class="short" title={formatDeliveryError(error)}>
+                  {errorCode !== null && <strong>{errorCode}</strong>} {formatDeliveryError(error)}
                 </span>
               </td>
               <td data-name="Oldest">{oldestMs === null ? 'never due' : <Ago atMs={oldestMs} />}</td>

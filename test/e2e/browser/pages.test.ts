@@ -127,6 +127,31 @@ describe("the console's pages", () => {
     await expectVisible(page, '12 later events will overtake it.')
   })
 
+  test("every page shows the destination's message before the number of attempts", async () => {
+    const message = 'the message holds characters that are not allowed'
+    const attempts = 'gave up after 3 counted attempts (limit: 3)'
+    const id = await getRejectedEventId()
+    const [stored] = await incident.query(`SELECT last_error FROM outbox.queue WHERE event_id = '${id}'`)
+    const storeError = async (error: string) => {
+      await incident.query(`UPDATE outbox.queue SET last_error = '${error}' WHERE event_id = '${id}'`)
+    }
+    await storeError(`${attempts}; last error: ${message}`)
+    onTestFinished(() => storeError(String(stored?.['last_error'])))
+
+    const pages = {
+      '#/': 'Destinations',
+      '#/events?type=MailRequested': 'Event groups',
+      [`#/event/${id}`]: 'History',
+      '#/key?destination=mail&key=customer-7': 'blocks the key',
+    }
+    for (const [hash, text] of Object.entries(pages)) {
+      const page = await open(hash)
+      await expectVisible(page, text)
+      await expectVisible(page, `${message}; ${attempts}`)
+      expect(await page.locator('main').innerText(), hash).not.toContain(`${attempts}; last error`)
+    }
+  })
+
   test('the event page lists the consumers that handled the event, noting that those without an inbox are not shown', async () => {
     const id = await getRejectedEventId()
     await incident.query(`INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('<b>stock</b>', '${id}')`)
