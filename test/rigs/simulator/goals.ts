@@ -104,7 +104,7 @@ export const goals: readonly Goal[] = [
   }),
   goal('relays from the earlier and current releases can deliver from the same outbox', {
     quick: '500/burst100/relays=2/earlier=1/rate=2/seconds=10',
-    more: ['500/burst500/seconds=60', '503/burst500/seconds=60', '429ra/steady1/seconds=60'].map(
+    more: ['500/burst500/seconds=60', '503/burst500/seconds=60', '429ra/ahead5/seconds=60'].map(
       (name) => `${name}/relays=2/earlier=1`,
     ),
     limits: { medianWait: 5, longestDelay: Infinity },
