@@ -224,10 +224,11 @@ describe('a single connection', () => {
 
   test("isn't modified if it has no query_timeout", async () => {
     const client = await connect(server.login)
+    const handler = vi.fn(() => Promise.resolve(Object.hasOwn(client, 'query')))
 
-    await onDrizzle.createInbox({ consumer, database: drizzle(client) }).handle('plain', () => Promise.resolve())
+    await onDrizzle.createInbox({ consumer, database: drizzle(client) }).handle('plain', handler)
 
-    expect(Object.hasOwn(client, 'query')).toBe(false)
+    expect(handler).toHaveResolvedWith(false)
   })
 })
 
