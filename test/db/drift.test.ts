@@ -302,7 +302,7 @@ describe.runIf(!isMysql)('on PostgreSQL', () => {
 
   test.each([
     ['a direct connection', () => undefined],
-    // As in the CLI, each statement has a transaction, whose rollback waits for that statement.
+    // Run each statement in a transaction, as the CLI does. A blocked statement then delays the rollback.
     ['the Data API', () => withEmptySearchPath(api.databaseAs())],
   ])('a migration through %s finishes in time if a table lock blocks the comparison', async (_, open) => {
     const schema = await install()

@@ -8,8 +8,8 @@ import { quotedSchema } from './sql-name.js'
  * The server formats definitions according to the session's settings, so `settings` overrides them until the statement's
  * transaction ends. Each query that formats a definition selects from it, which makes it run first.
  *
- * Formatting also locks the table. The server must end that wait because the Data API can't cancel a statement, and
- * the rollback would wait for it beyond the comparison's deadline.
+ * Formatting also locks the table, so `settings` includes a lock timeout. Without it, a blocked Data API statement would
+ * keep running after the comparison's deadline and delay the rollback.
  */
 const definitionsSql = `
   WITH settings AS MATERIALIZED (

@@ -127,7 +127,7 @@ describe("the console's pages", () => {
     await expectVisible(page, '12 later events will overtake it.')
   })
 
-  test("every page shows the destination's message before the number of attempts", async () => {
+  test("the overview, event and key pages show the destination's message before the number of attempts", async () => {
     const message = 'the message holds characters that are not allowed'
     const attempts = 'gave up after 3 counted attempts (limit: 3)'
     const id = await getRejectedEventId()
