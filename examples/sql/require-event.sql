@@ -1,0 +1,60 @@
+-- Reports a transaction that changes an order without writing an event for that order. Requires PostgreSQL 13 or later.
+-- Edit the lines marked EDIT. Blank lines separate the statements so that you can send them one at a time.
+SET LOCAL lock_timeout = '2s';
+
+CREATE SCHEMA IF NOT EXISTS require_event;
+
+-- The trigger only warns while this table is empty.
+CREATE TABLE IF NOT EXISTS require_event.mode (mode text PRIMARY KEY CHECK (mode = 'enforce'));
+
+-- EDIT the name of your table, here and wherever the word orders appears below.
+CREATE FUNCTION require_event.orders() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+-- Together with ORDER BY, this forces the index on aggregate_id, even in a plan made while the outbox was empty.
+SET enable_sort = off
+AS $$
+DECLARE
+  -- EDIT the column that contains the aggregate ID.
+  expected_id text := COALESCE(NEW.id, OLD.id);
+  problem text;
+BEGIN
+  -- EDIT both lists to contain that column and the columns whose changes need an event.
+  IF TG_OP = 'UPDATE' AND (NEW.id, NEW.status) IS NOT DISTINCT FROM (OLD.id, OLD.status) THEN
+    RETURN NULL;
+  END IF;
+  -- An event from this transaction has the start time of the transaction, which is now().
+  IF now() = (
+    -- EDIT the schema if yours is not named outbox.
+    SELECT created_at FROM outbox.events
+    WHERE aggregate_id = expected_id AND created_at >= now()
+    ORDER BY created_at LIMIT 1
+  ) THEN
+    RETURN NULL;
+  END IF;
+  problem := format('%s on %s has no outbox event with aggregate ID %L', TG_OP, TG_TABLE_NAME, expected_id);
+  IF EXISTS (SELECT FROM require_event.mode WHERE mode = 'enforce') THEN
+    RAISE integrity_constraint_violation USING MESSAGE = problem;
+  END IF;
+  RAISE WARNING '%', problem;
+  RETURN NULL;
+END $$;
+
+REVOKE ALL ON FUNCTION require_event.orders() FROM PUBLIC;
+
+-- Fails if the function cannot run on this table. The expected exception rolls back the whole block.
+DO $$ BEGIN
+  INSERT INTO require_event.mode VALUES ('enforce') ON CONFLICT DO NOTHING;
+  CREATE TEMP TABLE probe AS SELECT * FROM orders LIMIT 0;
+  CREATE TRIGGER probe AFTER INSERT ON probe FOR EACH ROW EXECUTE FUNCTION require_event.orders();
+  INSERT INTO probe DEFAULT VALUES;
+  RAISE 'The function accepted a row that has no event';
+EXCEPTION WHEN integrity_constraint_violation THEN NULL;
+END $$;
+
+CREATE CONSTRAINT TRIGGER require_event
+-- EDIT this list to contain the same columns as the lists in the function.
+AFTER INSERT OR DELETE OR UPDATE OF id, status ON orders
+DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+WHEN (current_setting('app.require_event', true) IS DISTINCT FROM 'off')
+EXECUTE FUNCTION require_event.orders();
