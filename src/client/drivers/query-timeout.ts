@@ -195,7 +195,8 @@ export function warnAboutHiddenConnection(): void {
   emitWarning(
     "A statement exceeded pg's query_timeout on a connection that the inbox cannot close. " +
       "If the rollback times out too, a later commit can include a failed handler's changes and mark its event as handled. " +
-      'Set statement_timeout to the same value as query_timeout or less',
+      'An equal or shorter statement_timeout prevents this after a lock wait, but not after a stalled response. ' +
+      'To prevent both, replace query_timeout with statement_timeout',
     'QueryTimeoutWarning',
   )
 }

@@ -13,6 +13,7 @@ import { closeIfRollingBack, watchRollbacks } from '../../../src/client/drivers/
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { processWide } from '../../../src/core/model/process-wide.js'
 import { startConsumerDatabase } from '../../support/database/consumer-database.js'
+import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 import {
   createId,
   describeQueryTimeout,
@@ -299,6 +300,41 @@ test.for([
 
   expect(readWarnings()).toEqual(Array(count).fill(expect.stringContaining('statement_timeout')))
 })
+
+// The first row is a documented limit. If it starts to fail, correct the manual and the warning.
+test.for([
+  {
+    wrapper: 'hides its client',
+    wrap: (client: pg.PoolClient) => ({ query: client.query.bind(client) }),
+    isHalfCommitted: true,
+  },
+  { wrapper: 'passes its client', wrap: (client: pg.PoolClient) => client, isHalfCommitted: false },
+])(
+  'despite statement_timeout, a stalled proxy commits half a handler only on a hidden connection: a wrapper $wrapper',
+  async ({ wrap, isHalfCommitted }) => {
+    const readWarnings = watchWarnings()
+    const proxy = await startTcpProxy(settings.port)
+    const pool = new pg.Pool({ ...settings, port: proxy.port, statement_timeout: QUERY_TIMEOUT_MS, max: 1 })
+    onTestFinished(() => pool.end().then(() => proxy.stop()))
+    const inbox = onSql.createInbox({ consumer, database: createWrapper<onSql.AnyTransaction>(pool, wrap) })
+    const firstHalfId = createId()
+    const eventId = String(firstHalfId)
+
+    // The server has no slow statement to cancel, so the statement and the rollback both time out in the client.
+    const failed = inbox.handle(eventId, async (tx) => {
+      await tx.query(insertOrder(firstHalfId), [])
+      proxy.hang('open')
+      await tx.query('SELECT 1', [])
+    })
+    await expect(failed).rejects.toThrow('Query read timeout')
+    proxy.restore()
+    await inbox.handle(String(createId()), () => Promise.resolve())
+
+    expect(await readOrders(server, [firstHalfId])).toEqual(isHalfCommitted ? [firstHalfId] : [])
+    expect(await inbox.handle(eventId, () => Promise.resolve())).toMatchObject({ handled: !isHalfCommitted })
+    expect(readWarnings()).toEqual(isHalfCommitted ? [expect.stringContaining('not after a stalled response')] : [])
+  },
+)
 
 describe("Prisma's pool", () => {
   /** Has only the members of a Prisma client that lead to its pool. */
