@@ -206,8 +206,11 @@ describe('whichever call fails', () => {
     },
   )
 
-  it.for([0, 1])("the guide's pattern %i commits all events", async (index) => {
-    const example = blocksBelow('docs/guide/write-events.md', "## Write an aggregate's events", 'ts')[index]!
+  it.for([
+    { location: 'inside', page: 'docs/guide/write-events.md', heading: "## Write an aggregate's events" },
+    { location: 'outside', page: 'docs/reference/writing.md', heading: '### An aggregate outside the callback' },
+  ])("the manual's pattern for an aggregate $location the callback commits all events", async ({ page, heading }) => {
+    const example = blocksBelow(page, heading, 'ts')[0]!
     const carts = {
       load: (tx: library.DataApiTransaction) => tx.execute(READ_STOCK).then(() => new Cart()),
       save: (tx: library.DataApiTransaction) => tx.execute(SAVE),

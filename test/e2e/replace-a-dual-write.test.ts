@@ -1,29 +1,15 @@
 // Runs the code blocks of "Replace a dual write", and of the pages that build on its service.
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { compileFunction } from 'node:vm'
-import { Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
-import { Vpc } from 'aws-cdk-lib/aws-ec2'
-import { EventBus } from 'aws-cdk-lib/aws-events'
-import {
-  AuroraPostgresEngineVersion,
-  ClusterInstance,
-  DatabaseCluster,
-  DatabaseClusterEngine,
-} from 'aws-cdk-lib/aws-rds'
-import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
-import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
-import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { transformSync } from 'esbuild'
 import { expect, test } from 'vitest'
-import * as constructs from '../../lib/index.js'
 import { createSuiteFolder } from '../support/commands/temporary-folder.js'
-import { createApp } from '../support/deployment/cdk-app.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
+import { createProject, runProjectTests } from '../support/manual/reader-project.js'
+import { createShopStack } from '../support/manual/shop-stack.js'
 
 const sections = readSections()
 const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!)
@@ -34,9 +20,6 @@ const [queueService = ''] = getGuideBlocks('3. Write the event in your transacti
 const [grants = ''] = getGuideBlocks('4. Grant access to the outbox')
 const [, queueTest = ''] = getGuideBlocks('5. Test the service')
 const [queueStack = ''] = getGuideBlocks('6. Deploy')
-const [putEvents = '', busWrite = '', busStack = ''] = getGuideBlocks('Replace a `putEvents` call')
-const busService = queueService.replace(/await outbox\.write\([^]*?\]\)/, () => busWrite)
-const [, busTest = ''] = getCodeBlocks('guide/test-your-service.md#Test your EventBridge rules')
 const [consumer = ''] = getCodeBlocks('guide/consume-once.md#Write the handler')
 const [drizzleWrite = ''] = getCodeBlocks('guide/other-libraries.md#With Drizzle')
 const [tracedWrite = ''] = getCodeBlocks('guide/tracing.md#Continue an X-Ray trace')
@@ -45,75 +28,18 @@ const [devScript = ''] = getCodeBlocks('reference/local.md#Run your consumer')
 const run = promisify(execFile)
 const folder = createSuiteFolder()
 
-/** Creates a project that has this package installed, and returns its path. */
-function createProject(files: Record<string, string>): string {
-  const project = mkdtempSync(path.join(folder, 'project-'))
-  for (const name of ['node_modules', 'src']) {
-    mkdirSync(path.join(project, name))
-  }
-
-  symlinkSync(process.cwd(), path.join(project, 'node_modules/aurora-outbox-relay'))
-  for (const name of ['@aws-sdk', 'drizzle-orm', 'pg']) {
-    symlinkSync(path.resolve('node_modules', name), path.join(project, 'node_modules', name))
-  }
-
-  for (const [name, text] of Object.entries(files)) {
-    writeFileSync(path.join(project, name), text)
-  }
-  return project
-}
-
 /** Runs tests that connect as a service's user with the manual's grant, and returns the report. */
-async function runAsService(tests: string, files: Record<string, string>): Promise<string> {
+function runAsService(tests: string, files: Record<string, string>): Promise<string> {
   expect(tests).toContain('stack.createUser')
-
-  const cwd = createProject({
-    'package.json': '{ "type": "module" }',
-    'database.js': client,
-    'grants.sql': grants,
-    'orders.test.js': tests,
-    ...files,
-  })
-  // Return the report of a failed run too, so that the assertion shows which test failed.
-  const execution = run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })
-  const { stdout } = await execution.catch((error: unknown) => error as { stdout: string })
-  return stdout
-}
-
-/** Returns a stack with the service, its queue and its bus, to which `code` has been added. */
-function createShopStack(code: string): Stack {
-  const stack = new Stack(createApp(mkdtempSync(path.join(folder, 'assembly-'))), 'Shop')
-  const variables = {
-    ...constructs,
-    cluster: new DatabaseCluster(stack, 'Cluster', {
-      engine: DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_16_8 }),
-      writer: ClusterInstance.serverlessV2('Writer'),
-      vpc: new Vpc(stack, 'Vpc'),
-      defaultDatabaseName: 'shop',
-      enableDataApi: true,
-    }),
-    queue: new Queue(stack, 'Shipping'),
-    deadLetters: new Queue(stack, 'DeadLetters'),
-    bus: new EventBus(stack, 'Bus'),
-    ordersSecret: new Secret(stack, 'OrdersSecret'),
-    orderService: new LambdaFunction(stack, 'Orders', {
-      runtime: Runtime.NODEJS_24_X,
-      handler: 'index.handler',
-      code: Code.fromInline('exports.handler = () => {}'),
-    }),
-  }
-  variables.queue.grantSendMessages(variables.orderService)
-
-  compileFunction(code.replace(/^\s*import .*$/m, ''), Object.keys(variables)).apply(stack, Object.values(variables))
-  return stack
+  return runProjectTests(folder, { 'database.js': client, 'grants.sql': grants, 'orders.test.js': tests, ...files })
 }
 
 test("the sendMessage guide's stack reuses the queue in raw format and adds a message age alarm without warnings", () => {
-  const stack = createShopStack(queueStack)
+  const stack = createShopStack(folder, queueStack)
   const template = Template.fromStack(stack)
 
   expect(template.toJSON().Resources).toMatchObject(
-    Template.fromStack(createShopStack('')).findResources('AWS::SQS::Queue'),
+    Template.fromStack(createShopStack(folder, '')).findResources('AWS::SQS::Queue'),
   )
   expect(JSON.stringify(template.findResources('AWS::Lambda::Function'))).toContain(String.raw`\"format\":\"raw\"`)
   expect(Annotations.fromStack(stack).findWarning('*', Match.anyValue())).toEqual([])
@@ -129,7 +55,7 @@ test("the sendMessage guide's stack reuses the queue in raw format and adds a me
 })
 
 test("the sendMessage guide's stack updates the service after the outbox's migration", () => {
-  const functions = Template.fromStack(createShopStack(queueStack)).findResources('AWS::Lambda::Function')
+  const functions = Template.fromStack(createShopStack(folder, queueStack)).findResources('AWS::Lambda::Function')
   const [, service] = Object.entries(functions).find(([id]) => id.startsWith('Orders'))!
 
   expect(service['DependsOn']).toContainEqual(expect.stringMatching(/^OutboxMigration/))
@@ -205,18 +131,7 @@ test("the sendMessage guide's service stores an order only with its event, and a
   expect(report).toMatch(/^# pass 6\n# fail 0$/m)
 })
 
-test("the putEvents guide's stack reuses the bus and configures both event sources without warnings", () => {
-  const stack = createShopStack(busStack)
-  const template = Template.fromStack(stack)
-
-  template.resourceCountIs('AWS::Events::EventBus', 1)
-  const functions = JSON.stringify(template.findResources('AWS::Lambda::Function')).replaceAll('\\', '')
-  expect(functions).toContain('"format":"raw","sourceByType":{"Invoice Sent":"shop.billing"}')
-  expect(functions).toContain('"OUTBOX_SOURCE":"shop.orders"')
-  expect(Annotations.fromStack(stack).findWarning('*', Match.anyValue())).toEqual([])
-})
-
-test('the putEvents, ORM and X-Ray examples in the guides write the expected events', async () => {
+test('the ORM and X-Ray examples in the guides write the expected events', async () => {
   const ormService = transformSync(drizzleWrite, { loader: 'ts' }).code
   const ormDatabase = `
     import { drizzle } from 'drizzle-orm/node-postgres'
@@ -224,26 +139,12 @@ test('the putEvents, ORM and X-Ray examples in the guides write the expected eve
     export const db = drizzle(process.env.DATABASE_URL), orders = pgTable('orders', { id: integer(), sku: text() })
   `
   const moreTests = `
-    const received = async () => (await stack.receive('bus')).Records.map(({ body }) => JSON.parse(body))
-      .map((event) => [event.source, event['detail-type'], event.detail]).sort()
-
-    test('both ways send the same events', async () => {
-      const order = { id: 43, sku: 'Bücher "A" 📚' }
-      await received()
-      ${putEvents}
-      const old = await received()
-      await placeOrder(order)
-      await stack.invoke('relay')
-      assert.equal(old.length, 2)
-      assert.deepEqual(await received(), old)
-    })
-
     test('the ORM writes an event', async () => {
       const orm = await import('./orm.js')
       const { db } = await import('./db.js')
       await orm.placeOrder({ id: 44, sku: 'pen' }).finally(() => db.$client.end())
       await stack.invoke('relay')
-      assert.deepEqual(await received(), [['shop.orders', 'OrderPlaced', { id: 44, sku: 'pen' }]])
+      assert.deepEqual((await stack.receive('shipping')).Records.map(({ body }) => body), ['{"id":44,"sku":"pen"}'])
     })
 
     test('the trace is stored if there is one', async () => {
@@ -260,17 +161,17 @@ test('the putEvents, ORM and X-Ray examples in the guides write the expected eve
     })
   `
 
-  const report = await runAsService(busTest + moreTests, {
-    'orders.js': busService,
+  const report = await runAsService(queueTest + moreTests, {
+    'orders.js': queueService,
     'orm.js': ormService,
     'db.js': ormDatabase,
   })
 
-  expect(report).toMatch(/^# pass 4\n# fail 0$/m)
+  expect(report).toMatch(/^# pass 3\n# fail 0$/m)
 })
 
 test('the documented dev.ts script reports a missing local stack when run in a CommonJS project', async () => {
-  const cwd = createProject({
+  const cwd = createProject(folder, {
     'package.json': '{}',
     'dev.ts': devScript,
     'src/stock.ts': 'export const handler = async () => {}',

@@ -5,7 +5,11 @@ import ts from 'typescript'
 import { parseCodeBlocks } from './code-blocks.js'
 
 const TEMPLATE = 'node_modules/aws-cdk/lib/init-templates/app/typescript/tsconfig.json'
-const OTHER_PAGES = ['docs/guide/other-libraries.md', 'docs/guide/replace-a-dual-write.md']
+const OTHER_PAGES = [
+  'docs/guide/other-libraries.md',
+  'docs/guide/replace-a-dual-write.md',
+  'docs/guide/replace-a-putevents-call.md',
+]
 const DRIVERS = ['data-api', 'drizzle', 'kysely', 'mysql2', 'pg', 'prisma', 'sql']
 
 /** Returns the README, the pages under "Start here" and the other pages with complete TypeScript examples. */
