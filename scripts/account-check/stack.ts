@@ -2,21 +2,23 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import {
   DeleteStackCommand,
   DescribeStacksCommand,
-  ListStackResourcesCommand,
   paginateDescribeStackEvents,
+  paginateListStackResources,
   type CloudFormationClient,
   type Stack,
   type StackEvent,
+  type StackResourceSummary,
 } from '@aws-sdk/client-cloudformation'
 
 const MIGRATION_TYPE = 'Custom::OutboxMigration'
 
 const POLL_MS = 5000
-/** An hour covers a rollback, a migration that times out after 17 minutes, and 15 minutes for the cluster. */
-const MAX_POLLS = 720
+/** 75 minutes cover a rollback, custom resources that time out after 17 and 3 minutes, and the cluster's deletion. */
+const MAX_POLLS = 900
 /** After a minute of errors, the credentials or the network are unlikely to come back. */
 const MAX_CONSECUTIVE_ERRORS = 12
-const MAX_DELETIONS = 3
+/** A database user's two custom resources can each fail one deletion. */
+const MAX_DELETIONS = 5
 
 /** The result of one look at a stack that's being deleted. */
 type Progress = 'waiting' | 'requested' | 'finished'
@@ -77,7 +79,7 @@ export class ThrowawayStack {
     return events.reverse()
   }
 
-  /** Deletes the stack. Throws unless CloudFormation confirms that it deleted every resource. */
+  /** Deletes the stack. Throws unless CloudFormation confirms that it deleted everything except custom resources. */
   async remove(): Promise<string> {
     await this.#deleteAndWait()
 
@@ -86,9 +88,14 @@ export class ThrowawayStack {
       return 'CloudFormation has no stack with this name'
     }
 
-    const remaining = findRemainingResources(await this.listEvents())
+    const undeleted = findUndeletedResources(await this.listEvents())
+    const remaining = undeleted.filter((event) => !isCustomResource(event))
     if (status !== 'DELETE_COMPLETE' || remaining.length > 0) {
       throw new Error([`the stack is ${status}`, ...remaining.map(formatRemainingResource)].join('\n'))
+    }
+    if (undeleted.length > 0) {
+      const summary = 'CloudFormation retained these custom resources, which cost nothing, and deleted all others:'
+      return [summary, ...undeleted.map((event) => `${event.LogicalResourceId} (${event.ResourceType})`)].join('\n')
     }
     return 'CloudFormation deleted every resource'
   }
@@ -131,25 +138,50 @@ export class ThrowawayStack {
       return 'finished'
     }
 
-    const RetainResources = status === 'DELETE_FAILED' ? await this.#findStuckMigration() : undefined
-    await this.#client.send(new DeleteStackCommand({ StackName: this.#id, RetainResources }))
+    const customResources = status === 'DELETE_FAILED' ? await this.#listUndeletedCustomResources() : []
+    await this.#requestDeletion(customResources)
     return 'requested'
   }
 
   /**
-   * If the migrate function can't start, its custom resource can't be deleted, which keeps the cluster. The custom
-   * resource is the only one that's safe to retain, because it doesn't represent anything outside the database.
+   * If a custom resource's function can't start, the resource can't be deleted, which keeps the cluster. Only custom
+   * resources are safe to retain, because they don't represent anything outside the database.
    */
-  async #findStuckMigration(): Promise<string[] | undefined> {
-    const { StackResourceSummaries = [] } = await this.#client.send(
-      new ListStackResourcesCommand({ StackName: this.#id }),
-    )
-    const logicalId = StackResourceSummaries.find(
-      ({ ResourceType, ResourceStatus }) => ResourceType === MIGRATION_TYPE && ResourceStatus === 'DELETE_FAILED',
-    )?.LogicalResourceId
-    return logicalId === undefined ? undefined : [logicalId]
+  async #requestDeletion(customResources: readonly StackResourceSummary[]): Promise<void> {
+    const deleteRetaining = (resources?: readonly StackResourceSummary[]): Promise<unknown> => {
+      const RetainResources = resources?.flatMap(({ LogicalResourceId }) => LogicalResourceId ?? [])
+      return this.#client.send(new DeleteStackCommand({ StackName: this.#id, RetainResources }))
+    }
+
+    const stuckResources = customResources.filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_FAILED')
+    if (stuckResources.length === 0) {
+      await deleteRetaining()
+      return
+    }
+
+    // Retain the others too, because they might share the function and would time out one after another.
+    try {
+      await deleteRetaining(customResources)
+    } catch (error) {
+      // AWS is only known to accept resources that have already failed.
+      if (!isValidationError(error)) {
+        throw error
+      }
+      await deleteRetaining(stuckResources)
+    }
+  }
+
+  async #listUndeletedCustomResources(): Promise<readonly StackResourceSummary[]> {
+    const resources: StackResourceSummary[] = []
+    for await (const page of paginateListStackResources({ client: this.#client }, { StackName: this.#id })) {
+      resources.push(...(page.StackResourceSummaries ?? []))
+    }
+    return resources.filter((resource) => isCustomResource(resource) && resource.ResourceStatus !== 'DELETE_COMPLETE')
   }
 }
+
+const isCustomResource = ({ ResourceType = '' }: StackEvent | StackResourceSummary): boolean =>
+  ResourceType.startsWith('Custom::')
 
 export const isMigrationEvent = (event: StackEvent): boolean => event.ResourceType === MIGRATION_TYPE
 
@@ -159,13 +191,12 @@ export const formatEvent = (event: StackEvent): string =>
 const formatRemainingResource = (event: StackEvent): string =>
   event.PhysicalResourceId === undefined ? formatEvent(event) : `${formatEvent(event)} (${event.PhysicalResourceId})`
 
-const isMissingStack = (error: unknown): boolean =>
-  error instanceof Error && error.name === 'ValidationError' && error.message.includes('does not exist')
+const isValidationError = (error: unknown): error is Error => error instanceof Error && error.name === 'ValidationError'
+
+const isMissingStack = (error: unknown): boolean => isValidationError(error) && error.message.includes('does not exist')
 
 /** Returns the last event of each resource that CloudFormation retained or failed to delete. */
-function findRemainingResources(events: readonly StackEvent[]): readonly StackEvent[] {
+function findUndeletedResources(events: readonly StackEvent[]): readonly StackEvent[] {
   const lastEvents = new Map(events.map((event) => [event.LogicalResourceId, event]))
-  return [...lastEvents.values()].filter(
-    (event) => /^DELETE_(FAILED|SKIPPED)$/.test(event.ResourceStatus ?? '') && !isMigrationEvent(event),
-  )
+  return [...lastEvents.values()].filter(({ ResourceStatus = '' }) => /^DELETE_(FAILED|SKIPPED)$/.test(ResourceStatus))
 }

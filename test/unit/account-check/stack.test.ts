@@ -1,4 +1,9 @@
-import { CloudFormationClient, DeleteStackCommand, DescribeStacksCommand } from '@aws-sdk/client-cloudformation'
+import {
+  CloudFormationClient,
+  DeleteStackCommand,
+  DescribeStacksCommand,
+  ListStackResourcesCommand,
+} from '@aws-sdk/client-cloudformation'
 import { describe, expect, it, vi } from 'vitest'
 import { ThrowawayStack } from '../../../scripts/account-check/stack.js'
 
@@ -64,10 +69,10 @@ describe('ThrowawayStack.remove', () => {
     await expect(stack.remove()).rejects.toThrow('the stack is DELETE_FAILED\nCluster DELETE_FAILED')
 
     const retry = { StackName: 'id', RetainResources: ['Migration'] }
-    expect(deletions).toEqual([{ StackName: 'id' }, retry, retry])
+    expect(deletions).toEqual([{ StackName: 'id' }, retry, retry, retry, retry])
   })
 
-  it('succeeds if a retry deleted the cluster and skipped the migration', async () => {
+  it('names the migration if a retry deleted the cluster and skipped the migration', async () => {
     const { stack } = setUpStack(
       ['DELETE_COMPLETE'],
       [
@@ -77,7 +82,7 @@ describe('ThrowawayStack.remove', () => {
       ],
     )
 
-    await expect(stack.remove()).resolves.toBe('CloudFormation deleted every resource')
+    await expect(stack.remove()).resolves.toMatch(/retained .*:\nMigration \(Custom::OutboxMigration\)$/)
   })
 
   it.each([
@@ -89,6 +94,70 @@ describe('ThrowawayStack.remove', () => {
     const { stack } = setUpStack(states, events)
 
     await expect(stack.remove()).rejects.toThrow(message)
+  })
+})
+
+/**
+ * Simulates a stack whose database user can't be deleted. Its resources are listed one per page and are deleted in
+ * order, until one fails.
+ */
+function setUpStuckUser(retainableStatus: RegExp) {
+  const resources = [
+    { LogicalResourceId: 'Queue', ResourceType: 'AWS::SQS::Queue' },
+    migration,
+    { LogicalResourceId: 'User', ResourceType: 'Custom::DataApiUser' },
+    { LogicalResourceId: 'Login', ResourceType: 'Custom::DataApiLogin' },
+    cluster,
+  ].map((resource) => ({ ...resource, ResourceStatus: 'CREATE_COMPLETE' }))
+  const retentions: string[][] = []
+  let StackStatus = 'CREATE_COMPLETE'
+
+  function deleteStack(retainedIds: string[]) {
+    const retained = resources.filter(({ LogicalResourceId }) => retainedIds.includes(LogicalResourceId))
+    if (retained.some(({ ResourceStatus }) => !retainableStatus.test(ResourceStatus))) {
+      throw createError('ValidationError', 'The specified resources to retain must be in a valid state.')
+    }
+    retentions.push(retainedIds)
+
+    for (const resource of resources.filter(({ ResourceStatus }) => /CREATE|FAILED/.test(ResourceStatus))) {
+      if (retained.includes(resource)) {
+        resource.ResourceStatus = 'DELETE_SKIPPED'
+      } else if (resource.ResourceType.startsWith('Custom::DataApi')) {
+        resource.ResourceStatus = 'DELETE_FAILED'
+        return 'DELETE_FAILED'
+      } else {
+        resource.ResourceStatus = 'DELETE_COMPLETE'
+      }
+    }
+    return 'DELETE_COMPLETE'
+  }
+
+  const client = new CloudFormationClient({ region: 'us-east-1', endpoint: 'http://127.0.0.1:1' })
+  vi.spyOn(client, 'send').mockImplementation((command) => {
+    if (command instanceof DeleteStackCommand) {
+      StackStatus = deleteStack(command.input.RetainResources ?? [])
+    }
+    if (command instanceof ListStackResourcesCommand) {
+      const index = Number(command.input.NextToken ?? 0)
+      const NextToken = index + 1 < resources.length ? String(index + 1) : undefined
+      return { StackResourceSummaries: [resources[index]], NextToken }
+    }
+    return { Stacks: [{ StackId: 'id', StackStatus }], StackEvents: [...resources].reverse() }
+  })
+  return { stack: new ThrowawayStack(client, 'check', 0), retentions }
+}
+
+describe('ThrowawayStack.remove with a stuck database user', () => {
+  it.each([
+    ['any undeleted resource', /^(?!DELETE_COMPLETE)/, [[], ['User', 'Login']]],
+    ['only failed resources', /DELETE_FAILED/, [[], ['User'], ['Login']]],
+  ])('deletes the cluster if CloudFormation can retain %s', async (_, retainableStatus, expectedRetentions) => {
+    const { stack, retentions } = setUpStuckUser(retainableStatus)
+
+    const seen = await stack.remove()
+
+    expect(retentions).toEqual(expectedRetentions)
+    expect(seen).toMatch(/retained .*:\nUser \(Custom::DataApiUser\)\nLogin \(Custom::DataApiLogin\)$/)
   })
 })
 
