@@ -27,6 +27,7 @@ export class DeployedOutbox {
   readonly #sqs = new SQSClient({ requestHandler, useQueueUrlAsEndpoint: false })
   readonly #programs: Programs
   readonly #signal: AbortSignal
+  readonly #received = new Map<QueueName, string[]>()
   #outputs = new Map<string | undefined, string | undefined>()
 
   constructor(programs: Programs, signal: AbortSignal) {
@@ -89,7 +90,7 @@ export class DeployedOutbox {
     return message.body
   }
 
-  /** Receives and deletes a batch of messages, and returns the first one that matches. */
+  /** Receives another batch, and returns the first match among all messages that the queue has delivered so far. */
   async findMessage(queue: QueueName, isMatch: (body: string) => boolean): Promise<string | undefined> {
     const QueueName = this.getOutput(queueOutputs[queue]).split(':').at(-1)
     const { QueueUrl } = await this.#sqs.send(new GetQueueUrlCommand({ QueueName }))
@@ -97,11 +98,15 @@ export class DeployedOutbox {
       new ReceiveMessageCommand({ QueueUrl, MaxNumberOfMessages: 10, WaitTimeSeconds: 2 }),
     )
 
+    // Keep every message because a later check might be waiting for it.
+    const bodies = [...(this.#received.get(queue) ?? []), ...Messages.map(({ Body = '' }) => Body)]
+    this.#received.set(queue, bodies)
+
     for (const { ReceiptHandle } of Messages) {
       // Ignore errors. The message might be deleted anyway, so the next poll wouldn't find it.
       await this.#sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle })).catch(() => undefined)
     }
-    return Messages.map(({ Body = '' }) => Body).find(isMatch)
+    return bodies.find(isMatch)
   }
 
   /** Returns the CLI's output. Throws if it fails. */

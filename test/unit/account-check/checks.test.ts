@@ -115,6 +115,17 @@ describe("the account check's polls", () => {
   })
 })
 
+describe('DeployedOutbox.findMessage', () => {
+  it('finds a notification that arrived while it was looking for another', async () => {
+    mockClients({ notification: { AlarmName: 'second' } })
+    const outbox = new DeployedOutbox({} as never, new AbortController().signal)
+    vi.spyOn(outbox, 'getOutput').mockReturnValue(outputs.AlarmQueueArn)
+
+    expect(await outbox.findMessage('alarm', (body) => body.includes('first'))).toBeUndefined()
+    expect(await outbox.findMessage('alarm', (body) => body.includes('second'))).toContain('second')
+  })
+})
+
 describe('the alarm check', () => {
   const notification = {
     AlarmName: 'outbox-check-OutboxBacklogAgeAlarmevents1A2B3C4D-abcdef',
