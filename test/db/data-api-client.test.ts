@@ -1,5 +1,10 @@
 // The public createRdsDataClient() retries the calls that didn't run, and no others.
-import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
+import {
+  BatchExecuteStatementCommand,
+  ExecuteStatementCommand,
+  type Field,
+  type SqlParameter,
+} from '@aws-sdk/client-rds-data'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createDataApiDatabase, createRdsDataClient } from '../../src/client/drivers/data-api.js'
 import { systemClock, systemRandom } from '../../src/db/shared/system-clock.js'
@@ -94,6 +99,58 @@ describe.each([
     command.input.parameters = [{ name: 'name', value: { stringValue: 'second' } }]
 
     expect((await result).records).toEqual([[{ stringValue: 'first' }]])
+  })
+})
+
+class Parameter {
+  readonly name = 'name'
+  readonly #value: Field
+
+  constructor(value: Field) {
+    this.#value = value
+  }
+
+  get value() {
+    return this.#value
+  }
+}
+
+describe.each([
+  ['throttling', THROTTLING],
+  ['a resume', { kind: 'error', name: 'DatabaseResumingException' } as const],
+])('the retry after %s', (_, fault) => {
+  it.for<[string, (value: Field) => SqlParameter[]]>([
+    ['plain objects', (value) => [{ name: 'name', value }]],
+    ['a proxy', (value) => new Proxy([{ name: 'name', value }], {})],
+    ['a class with a getter', (value) => [new Parameter(value)]],
+    ['a method and a cycle', (value) => [{ name: 'name', value: Object.assign(value, { self: value, describe }) }]],
+  ])('sends the first values of %s', async ([, buildParameters]) => {
+    const value = { stringValue: 'first' }
+    const parameters = buildParameters(value)
+    vi.mocked(systemClock).sleep.mockImplementation(() => {
+      value.stringValue = 'second'
+      parameters.length = 0
+      return Promise.resolve()
+    })
+    api.inject({ fault })
+
+    const { records } = await client.send(new ExecuteStatementCommand({ ...target, sql: 'SELECT :name', parameters }))
+
+    expect(value.stringValue).toBe('second')
+    expect(records).toEqual([[{ stringValue: 'first' }]])
+  })
+
+  it('sends the first bytes of a batch', async () => {
+    const blobValue = Buffer.from([1, 2, 3])
+    vi.mocked(systemClock).sleep.mockImplementation(() => Promise.resolve(void blobValue.fill(0)))
+    api.inject({ fault })
+
+    const sql = 'INSERT INTO ballast VALUES (length(:bytes))'
+    const parameterSets = [[{ name: 'bytes', value: { blobValue } }]]
+    await client.send(new BatchExecuteStatementCommand({ ...target, sql, parameterSets }))
+
+    expect(blobValue[0]).toBe(0)
+    expect(api.requests.at(-1)?.body['parameterSets']).toEqual([[{ name: 'bytes', value: { blobValue: 'AQID' } }]])
   })
 })
 

@@ -1,6 +1,7 @@
 import { emitWarning } from '../../core/model/node-process.js'
 import { addMiddlewareOnce, type Middleware } from '../../db/data-api/middleware.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { rollsBack } from './call-order.js'
 
 /** The default `timeout` of a `DataApiUser`. */
 const IDLE_LIMIT_SECONDS = 30
@@ -9,8 +10,6 @@ const MAX_TRANSACTIONS = 1_000
 
 const TRANSACTION_LOST = /^(Transaction)?NotFoundException|transaction \S+ is not found|SQLState: (25P03|08\w{3})\s*$/i
 const THROTTLED = /^(Throttl|TooManyRequests)/
-/** The inbox sends one of these statements when it abandons a handler. */
-const ENDS_SESSION = /^(SELECT pg_terminate_backend\(pg_backend_pid\(\)\)|KILL CONNECTION_ID\(\))$/
 
 interface BeginResponse {
   readonly output?: { readonly transactionId?: string }
@@ -40,9 +39,9 @@ function createIdleMiddleware(): Middleware {
   }
 
   return (next, context) => async (call) => {
-    const { transactionId, sql = '' } = call.input
+    const { transactionId, sql } = call.input
     // The caller has already given up, so a longer timeout wouldn't help.
-    if (context.commandName === 'RollbackTransactionCommand' || ENDS_SESSION.test(sql)) {
+    if (rollsBack(context.commandName, sql)) {
       idleSinceMs.delete(transactionId)
       return next(call)
     }

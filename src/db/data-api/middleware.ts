@@ -23,8 +23,11 @@ export interface SdkClient {
 
 interface Placement {
   readonly name: string
-  /** `initialize` runs once per call. The end of `finalizeRequest` runs once per SDK attempt. */
-  readonly step: 'initialize' | 'finalizeRequest'
+  /**
+   * `initialize` and `build` run once per call, before and after the input is serialized. The end of `finalizeRequest`
+   * runs once per SDK attempt.
+   */
+  readonly step: 'initialize' | 'build' | 'finalizeRequest'
 }
 
 /**

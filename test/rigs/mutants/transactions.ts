@@ -5,6 +5,7 @@ const TRANSACTION = 'src/db/data-api/transaction.ts'
 const SQL_CODE = 'src/db/data-api/sql-code.ts'
 const REQUEST_SIZE = 'src/client/writer/request-size.ts'
 const PUBLIC_CLIENT = 'src/client/drivers/data-api-client.ts'
+const CALL_ORDER = 'src/client/drivers/call-order.ts'
 const PLANS: readonly Killer[] = [
   { file: 'test/db/library.test.ts', test: "random transactions satisfy the writer's", engine: 'mysql' },
 ]
@@ -14,6 +15,7 @@ const example = (test: string): readonly Killer[] => [
 const comments = (test: string): readonly Killer[] => [{ file: 'test/unit/db/sql-comments.test.ts', test }]
 const oversized = (test: string): readonly Killer[] => [{ file: 'test/db/oversized-writes.test.ts', test }]
 const publicClient = (test: string): readonly Killer[] => [{ file: 'test/db/data-api-client.test.ts', test }]
+const callOrder = (test: string): readonly Killer[] => [{ file: 'test/db/data-api-call-order.test.ts', test }]
 
 /** Mutants for how library transactions handle savepoints, deadlocks and second clients. */
 export const mutantsOfTransactions: readonly Mutant[] = [
@@ -117,8 +119,8 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     name: 'retry-our-own-calls-twice',
     breaks: "createDataApiDatabase's calls outlast their deadline",
     file: PUBLIC_CLIENT,
-    find: 'call.input[OWN_CALL] === true',
-    replace: 'false',
+    find: 'isOwnCall ?',
+    replace: 'false ?',
     killers: publicClient('adds no retries'),
   },
   {
@@ -128,6 +130,38 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     find: '{ ...call, input: { ...call.input } }',
     replace: 'call',
     killers: publicClient('keeps its values'),
+  },
+  {
+    name: 'retry-the-unserialized-input',
+    breaks: 'a retry sends the values that the caller has prepared for its next call',
+    file: PUBLIC_CLIENT,
+    find: "step: 'build'",
+    replace: "step: 'initialize'",
+    killers: publicClient('sends the first values'),
+  },
+  {
+    name: 'send-later-calls-during-a-retry',
+    breaks: 'a throttled call fails whenever its transaction continues',
+    file: PUBLIC_CLIENT,
+    find: 'turn.holdsLaterCalls = true',
+    replace: '',
+    killers: callOrder('later calls wait'),
+  },
+  {
+    name: 'retry-an-overtaken-call',
+    breaks: "a throttled statement runs after its savepoint's rollback, and is committed",
+    file: CALL_ORDER,
+    find: 'earlierCall.isOvertaken = true',
+    replace: '',
+    killers: callOrder('fails without a retry'),
+  },
+  {
+    name: 'make-a-rollback-wait-for-a-retry',
+    breaks: 'a throttled statement runs after its caller has given up',
+    file: CALL_ORDER,
+    find: 'isRollback ? [] :',
+    replace: 'false ? [] :',
+    killers: callOrder('is sent immediately'),
   },
   {
     name: 'quote-the-statement-in-a-syntax-error',

@@ -72,6 +72,17 @@ export interface ClientTimeout {
   readonly nextRole: Role
 }
 
+/** AWS throttles a call, and `createRdsDataClient()` retries it. */
+export interface Throttling {
+  readonly kind: 'throttling'
+  readonly at: number
+  /** `next` is whichever call follows, such as a savepoint's rollback or the commit. The caller always awaits it. */
+  readonly call: 'statement' | 'write' | 'next'
+  readonly times: number
+  /** When the caller starts its next step. It awaits the call at the end of its function. */
+  readonly callerContinues: 'after the call' | 'before the retry' | 'before the response'
+}
+
 /** A fault injected into the first attempt. `at` selects a point before a step or at the end of a list of steps. */
 export type PlannedFault =
   | { readonly kind: 'none' }
@@ -83,6 +94,7 @@ export type PlannedFault =
   | { readonly kind: 'deadline'; readonly at: number; readonly ms: number; readonly stalls: boolean }
   | { readonly kind: 'caller throws' }
   | ClientTimeout
+  | Throttling
 
 /** A comment in each statement, as SQL generators and tracers add. */
 export interface SqlComment {
@@ -121,6 +133,10 @@ export const countFaultPoints = (steps: readonly Step[]): number =>
 /** Returns whether the caller might start another call before this step has finished. */
 export const isOverlapping = (step: Step): boolean =>
   step.kind === 'all' || (step.kind === 'write' && step.handling !== undefined)
+
+/** Returns whether the caller starts its next step while a throttled call is in progress. */
+export const overlapsThrottledCall = (trouble: PlannedFault): boolean =>
+  trouble.kind === 'throttling' && trouble.call !== 'next' && trouble.callerContinues !== 'after the call'
 
 export const isNeverAwaited = (step: Step): step is WriteStep & { readonly handling: 'ignored' | 'caught' } =>
   step.kind === 'write' && (step.handling === 'ignored' || step.handling === 'caught')
