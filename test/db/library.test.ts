@@ -6,6 +6,7 @@ import { readOutcome } from '../support/library/outcome.js'
 import { play } from '../support/library/player.js'
 import { brokenRules, describeCall } from '../support/library/rules.js'
 import { createDrivers, listSuites, type Suite } from '../support/library/suites.js'
+import { findOvertakingCalls } from '../support/library/throttling.js'
 
 // Runs generated service and consumer transactions through each driver. See docs/contributing/testing.md.
 
@@ -63,6 +64,25 @@ for (const suite of listSuites(drivers, 'outside events')) {
     `random reruns that have lost their outside events are stopped with ${suite.label}`,
     { timeout: suite.timeout },
     () => expectRulesHold(suite),
+  )
+}
+
+for (const suite of listSuites(drivers, 'throttled')) {
+  test(
+    `random transactions with a throttled call are stored whole with ${suite.label}`,
+    { timeout: suite.timeout },
+    () => expectRulesHold(suite),
+  )
+}
+
+// The stored rows don't show the order of their statements.
+for (const { driver, label, timeout, checkPlans } of listSuites(drivers, 'throttled', 0.25)) {
+  test(`a throttled call is never resent after a later call with ${label}`, { timeout }, () =>
+    checkPlans(async (plan) => {
+      await play(database, driver, plan)
+
+      expect(findOvertakingCalls(database.api.requests)).toEqual([])
+    }),
   )
 }
 

@@ -16,9 +16,11 @@ import {
   type Sender,
   type StatementStep,
   type Step,
+  type Throttling,
   type WriteStep,
 } from './plans.js'
 import { addComment, buildStatement, insertsRow } from './statements.js'
+import { THROTTLED_MARK, type ThrottledCall } from './throttling.js'
 import { Writes, type Write } from './writes.js'
 
 export interface Game {
@@ -78,6 +80,7 @@ export class Attempt {
   #mustRethrow = false
   #pointsUntilFault: number
   #pendingLoss: Loss | undefined
+  #throttledCall: ThrottledCall | undefined
 
   constructor(
     private readonly game: Game,
@@ -103,8 +106,14 @@ export class Attempt {
       }
       await this.#runSteps(steps.slice(0, steps.length - finalWrites.length))
       await this.writes.awaitEarlier(this.#catchIfPlanned)
+      await this.#throttledCall?.finish().catch((error: unknown) => {
+        this.kept = this.kept.filter((mark) => !mark.endsWith(THROTTLED_MARK))
+        this.#catchIfPlanned(error)
+      })
     } catch (error) {
       this.errors.push(error)
+      // The Data API would reject the rollback during the retry.
+      await this.#throttledCall?.finish().catch(() => undefined)
       if (mustAwaitCalls(game)) {
         await Promise.all(this.overlappingCalls)
       }
@@ -288,6 +297,9 @@ export class Attempt {
     if (trouble.kind === 'client timeout' && trouble.call !== 'record') {
       await this.#timeOut(trouble).catch(this.#catchIfPlanned)
     }
+    if (trouble.kind === 'throttling') {
+      await this.#throttle(trouble)
+    }
     if ('by' in trouble) {
       const options = { hasLockedFirstRow: locksInEveryAttempt(this.game) }
       await this.game.database
@@ -310,6 +322,24 @@ export class Attempt {
             { eventType: mark, aggregateId: String(id), orderingKey: lockWait.key, payload: {} },
           ])
         : this.#send('driver', `INSERT INTO marks SELECT ${id}, '${mark}' ${FROM_HELD_ROW}`),
+    )
+  }
+
+  /** The call belongs to the savepoint in which the caller started it, regardless of when it's retried. */
+  async #throttle(throttling: Throttling): Promise<void> {
+    const { driver, id } = this.game
+    const throttler = driver.throttler!
+    if (throttling.call === 'next') {
+      throttler.throttleNextCall(throttling)
+      return
+    }
+
+    const mark = `${throttling.call === 'write' ? 'event' : 'row'} ${THROTTLED_MARK}`
+    this.kept.push(mark)
+    this.#throttledCall = await throttler.start(throttling, () =>
+      throttling.call === 'write'
+        ? driver.outbox.write(this.#tx, [{ eventType: mark, aggregateId: String(id), payload: {} }])
+        : this.#send('second client', `INSERT INTO marks VALUES (${id}, '${mark}')`),
     )
   }
 

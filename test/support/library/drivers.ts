@@ -1,6 +1,13 @@
 // Adapts each of the library's drivers to run plans.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RDSData } from '@aws-sdk/client-rds-data'
+import {
+  BeginTransactionCommand,
+  CommitTransactionCommand,
+  ExecuteStatementCommand,
+  RDSData,
+  RollbackTransactionCommand,
+  type RDSDataClient,
+} from '@aws-sdk/client-rds-data'
 import { sql as drizzleSql, type SQL } from 'drizzle-orm'
 import { drizzle as drizzleOnDataApi } from 'drizzle-orm/aws-data-api/pg'
 import { drizzle as drizzleOnMysql2 } from 'drizzle-orm/mysql2'
@@ -10,7 +17,7 @@ import mysql from 'mysql2'
 import type { PoolConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { afterAll } from 'vitest'
-import type { DataApiTransaction } from '../../../src/client/drivers/data-api.js'
+import type { DataApiDatabase, DataApiTransaction } from '../../../src/client/drivers/data-api.js'
 import type { PrunableInbox } from '../../../src/client/inbox/inbox.js'
 import type { Outbox } from '../../../src/client/writer/outbox.js'
 import type { Clock } from '../../../src/core/model/clock.js'
@@ -20,6 +27,7 @@ import { loadEntryPoint, type Build, type EntryPoint } from './builds.js'
 import { CONSUMER, type PlanDatabase } from './database.js'
 import { controlQueryTimeouts, QUERY_TIMEOUT_MS } from './lock-wait.js'
 import type { Loss } from './plans.js'
+import { Throttler } from './throttling.js'
 
 export type DriverName =
   | '/data-api'
@@ -56,6 +64,8 @@ export interface Driver<Tx = unknown> {
   /** Runs `work` in a nested transaction. */
   nest?: ((tx: Tx, work: (tx: Tx) => Promise<unknown>) => Promise<unknown>) | undefined
   sendBySecondClient?(tx: Tx, sql: string): Promise<unknown>
+  /** Only set if the driver uses `createRdsDataClient()`, which is then also its second client. */
+  readonly throttler?: Throttler
   /** Loses the next call or the next commit. A direct connection always loses the response, and breaks. */
   lose(call: 'next' | 'commit', loss: Loss): void
   /** Cancels a pending loss. */
@@ -102,6 +112,7 @@ export async function createPlanDrivers(database: PlanDatabase, build: Build = '
     stopLosing: () => database.api.clearFaults(),
   }
   const dataApiDrivers = await createDataApiDrivers(database, build, dataApi)
+  const publicClientDrivers = await createPublicClientDrivers(database, build, dataApi)
 
   if (database.engine === 'mysql') {
     return [
@@ -109,6 +120,7 @@ export async function createPlanDrivers(database: PlanDatabase, build: Build = '
       await direct('mysql2', 0.1, mysql2Library(mysqlPool(url)), 'COMMIT'),
       await direct('Drizzle', 0.1, drizzleLibrary(drizzleOnMysql2(mysqlPool(url).promise())), 'commit'),
       await direct('Kysely', 0.1, kyselyLibrary(new MysqlDialect({ pool: mysqlPool(url) })), 'commit'),
+      ...publicClientDrivers,
     ]
   }
 
@@ -128,45 +140,73 @@ export async function createPlanDrivers(database: PlanDatabase, build: Build = '
       drizzleLibrary(drizzleOnDataApi(createSdkClient(database), database.target)),
       dataApi,
     ),
+    ...publicClientDrivers,
   ]
 }
 
 async function createDataApiDrivers(database: PlanDatabase, build: Build, network: Network): Promise<Driver[]> {
-  const { sdk, target } = database
-  const { createDataApiDatabase } = await loadEntryPoint(build, 'data-api')
-  const dataApiDatabase = createDataApiDatabase({
-    ...target,
-    client: createSdkClient(database),
-    clock: createFastClock(),
-  })
-  const library: Library<DataApiTransaction> = {
-    entry: 'data-api',
-    usesPg: false,
-    database: dataApiDatabase,
-    transaction: (work) => dataApiDatabase.transaction(work),
-    send: (tx, sql) => tx.execute(sql),
-  }
-  const sendBySecondClient = ({ transactionId }: DataApiTransaction, sql: string) =>
-    sdk.executeStatement({ ...target, transactionId, sql })
-
-  const runJoinedTransaction = async (work: (tx: DataApiTransaction) => Promise<unknown>): Promise<void> => {
-    const { transactionId = '' } = await sdk.beginTransaction(target)
-    try {
-      await work(dataApiDatabase.joinTransaction(transactionId))
-      await sdk.commitTransaction({ ...target, transactionId })
-    } catch (error) {
-      await sdk.rollbackTransaction({ ...target, transactionId }).catch(() => undefined)
-      throw error
-    }
-  }
+  const library = await dataApiLibrary(database, build, createSdkClient(database))
+  const { sendBySecondClient, transaction } = useOwnClient(database, library, database.sdk)
   return [
     { ...(await createDriver({ name: '/data-api', share: 0.6, build }, library, network)), sendBySecondClient },
     {
       ...(await createDriver({ name: 'joinTransaction', share: 0.1, build }, library, network)),
       sendBySecondClient,
-      transaction: runJoinedTransaction,
+      transaction,
     },
   ]
+}
+
+/** Returns the drivers whose calls all go through one `createRdsDataClient()`. */
+async function createPublicClientDrivers(database: PlanDatabase, build: Build, network: Network): Promise<Driver[]> {
+  const { createRdsDataClient } = await loadEntryPoint(build, 'data-api')
+  const client = createRdsDataClient(database.api.clientConfig)
+  afterAll(() => client.destroy())
+  const throttler = new Throttler(database.api, client)
+  const share = 0.04
+
+  const library = await dataApiLibrary(database, build, client)
+  const joined = await createDriver({ name: 'joinTransaction', share, build }, library, network)
+  const drivers: Driver[] = [{ ...joined, ...useOwnClient(database, library, client), throttler }]
+
+  if (database.engine === 'postgres') {
+    const drizzle = drizzleLibrary(drizzleOnDataApi(client, database.target))
+    const driver = await createDriver({ name: 'Drizzle on the Data API', share, build }, drizzle, network)
+    drivers.push({ ...driver, throttler })
+  }
+  return drivers
+}
+
+type DataApiLibrary = Library<DataApiTransaction> & { readonly database: DataApiDatabase }
+
+async function dataApiLibrary({ target }: PlanDatabase, build: Build, client: RDSDataClient): Promise<DataApiLibrary> {
+  const { createDataApiDatabase } = await loadEntryPoint(build, 'data-api')
+  const database = createDataApiDatabase({ ...target, client, clock: createFastClock() })
+  return {
+    entry: 'data-api',
+    usesPg: false,
+    database,
+    transaction: (work) => database.transaction(work),
+    send: (tx, sql) => tx.execute(sql),
+  }
+}
+
+/** Returns how a caller uses its own client to send statements, and to run a transaction that the library joins. */
+function useOwnClient({ target }: PlanDatabase, { database }: DataApiLibrary, client: RDSDataClient) {
+  const sendBySecondClient = ({ transactionId }: DataApiTransaction, sql: string) =>
+    client.send(new ExecuteStatementCommand({ ...target, transactionId, sql }))
+
+  const transaction = async (work: (tx: DataApiTransaction) => Promise<unknown>): Promise<void> => {
+    const { transactionId = '' } = await client.send(new BeginTransactionCommand(target))
+    try {
+      await work(database.joinTransaction(transactionId))
+      await client.send(new CommitTransactionCommand({ ...target, transactionId }))
+    } catch (error) {
+      await client.send(new RollbackTransactionCommand({ ...target, transactionId })).catch(() => undefined)
+      throw error
+    }
+  }
+  return { sendBySecondClient, transaction }
 }
 
 /**

@@ -37,6 +37,11 @@ const intendedDifferences: readonly IntendedDifference[] = [
     releases: ['f0597f63'],
     appliesTo: ({ plan }) => plan.steps.some(combinesOversizedAndInvalidWrites),
   },
+  {
+    description: 'createRdsDataClient() retries a throttled call',
+    releases: ['7fed6d97', 'f0597f63'],
+    appliesTo: ({ trouble }) => trouble.kind === 'throttling',
+  },
 ]
 
 function combinesOversizedAndInvalidWrites(step: Step): boolean {

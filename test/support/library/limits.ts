@@ -24,6 +24,7 @@ export const limits = {
   unawaitedWrite: { page: CONSUMING, text: 'If you forget to await a write, `handle` waits for it before committing' },
   failedNestedStart: { page: CONSUMING, text: "if it can't start a nested one" },
   overlapOnDataApi: { page: WRITING, text: 'with Drizzle you must await each statement before sending the next' },
+  retryByDatabase: { page: WRITING, text: "doesn't hold back the calls that you send with the client" },
   rollbackWhileRunning: { page: WRITING, text: 'The Data API rejects a rollback while a statement is running' },
   deadlineDuringRecord: {
     page: CONSUMING,
@@ -115,6 +116,9 @@ export const mustRethrowFailedStart = ({ name }: Driver): boolean => name === 'T
 
 /** `overlapOnDataApi` */
 export const canOverlapCalls = ({ name }: Driver): boolean => name !== 'Drizzle on the Data API'
+
+/** `retryByDatabase` */
+export const ordersRetriedWrites = ({ entry }: Driver): boolean => entry !== 'data-api'
 
 /** `rollbackWhileRunning`: Only `/data-api` waits for a running statement before it rolls back. */
 export const canGiveUpOnCall = ({ name }: Driver): boolean =>

@@ -1,5 +1,5 @@
 // What a program can observe of a plan, in a form that two runs of the plan can be compared by.
-import { isOverlapping, type Plan } from './plans.js'
+import { isOverlapping, overlapsThrottledCall, type Plan } from './plans.js'
 import type { Call } from './player.js'
 
 /** Messages may change between releases, but these fields may not. */
@@ -25,7 +25,14 @@ function describeError(error: unknown): Record<string, unknown> | undefined {
   return Object.fromEntries(ERROR_FIELDS.map((field) => [field, (error as Record<string, unknown>)[field]]))
 }
 
-/** A deadline interrupts any step, and a fault can hit any of the calls that overlap. */
+/**
+ * A deadline interrupts any step, and a fault can hit any of the calls that overlap. In 0.17.0, a retry races with the
+ * later calls.
+ */
 export function dependsOnTiming({ trouble, steps }: Plan): boolean {
-  return trouble.kind === 'deadline' || (steps.some(isOverlapping) && !['none', 'caller throws'].includes(trouble.kind))
+  return (
+    trouble.kind === 'deadline' ||
+    overlapsThrottledCall(trouble) ||
+    (steps.some(isOverlapping) && !['none', 'caller throws'].includes(trouble.kind))
+  )
 }

@@ -3,7 +3,7 @@ import type { HandleOptions } from '../../../src/client/inbox/inbox.js'
 import { Attempt, type CallState, type Game } from './attempt.js'
 import type { PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
-import { mayLeaveRecordLocked, mustAwaitCalls } from './limits.js'
+import { mayLeaveRecordLocked, mustAwaitCalls, ordersRetriedWrites } from './limits.js'
 import { LockWait } from './lock-wait.js'
 import { exceedsRequestSize, isNeverAwaited, mapWrites, type Plan, type PlannedFault, type Role } from './plans.js'
 
@@ -69,6 +69,9 @@ function adaptToDriver(plan: Plan, driver: Driver): Plan {
   if (trouble.kind === 'client timeout' && trouble.call === 'record') {
     const canTimeOutRecord = role === 'consumer' && trouble.method === 'query_timeout'
     trouble = canTimeOutRecord ? trouble : { ...trouble, call: 'statement' }
+  }
+  if (trouble.kind === 'throttling' && trouble.call === 'write' && !ordersRetriedWrites(driver)) {
+    trouble = { ...trouble, callerContinues: 'after the call' }
   }
   return { ...plan, role, steps, trouble }
 }

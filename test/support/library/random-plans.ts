@@ -211,3 +211,29 @@ export const timeoutPlans: fc.Arbitrary<Plan> = fc
     }),
   )
   .map(withoutSecondClient)
+
+const throttlingFields = {
+  kind: constant('throttling'),
+  at,
+  call: constantFrom('statement', 'statement', 'write', 'write', 'next'),
+  times: constantFrom(1, 1, 1, 2),
+  callerContinues: constantFrom(
+    'after the call',
+    'before the retry',
+    'before the retry',
+    'before the response',
+    'before the response',
+  ),
+}
+const throttledPlanFields = { ...planFields, trouble: record(throttlingFields) }
+
+/** Plans with a throttled call, which the caller's next steps can overlap. */
+export const throttledPlans: fc.Arbitrary<Plan> = fc.oneof(
+  record(throttledPlanFields),
+  // Points 1 and 2 are inside the savepoint.
+  record({
+    ...throttledPlanFields,
+    steps: fc.tuple(arbitrarySavepoint(arbitrarySteps(0, 2)), fc.oneof(statement, write)),
+    trouble: record({ ...throttlingFields, at: constantFrom(1, 2) }),
+  }),
+)

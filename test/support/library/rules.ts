@@ -2,7 +2,7 @@
 import type { SqlError } from '../../../src/core/model/errors.js'
 import type { Attempt } from './attempt.js'
 import { findLimit, hadUnseenDeadlock, libraryCommits, type OutcomeLimit } from './limits.js'
-import type { Plan, Step } from './plans.js'
+import type { Plan, PlannedFault, Step } from './plans.js'
 import type { Call } from './player.js'
 
 /** Each rule returns whether a call satisfies it. */
@@ -38,7 +38,7 @@ const rules = {
 
   'nothing fails unless a fault is injected': ({ trouble, attempts }) =>
     attempts
-      .slice(trouble.kind === 'none' ? 0 : 1)
+      .slice(trouble.kind === 'none' || mustBeRetried(trouble) ? 0 : 1)
       .every(({ errors, writes }) => errors.length === 0 || errors.some((error) => writes.rejections.has(error))) ||
     trouble.kind === 'deadline',
 
@@ -175,6 +175,10 @@ function isOutcomeOpen({ driver, attempts, error }: Call): boolean {
     (error as { code?: unknown } | undefined)?.code === 'HandlerTimedOut'
   )
 }
+
+/** A throttled call can only fail if the caller sent another call before the response arrived. */
+const mustBeRetried = (trouble: PlannedFault): boolean =>
+  trouble.kind === 'throttling' && (trouble.call === 'next' || trouble.callerContinues !== 'before the response')
 
 /** Checks the name because each build has its own class. */
 const findSqlErrorKind = (error: unknown): string | undefined =>

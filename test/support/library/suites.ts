@@ -13,6 +13,7 @@ import {
   overlappingPlans,
   plans,
   restartPlans,
+  throttledPlans,
   timeoutPlans,
 } from './random-plans.js'
 
@@ -36,7 +37,15 @@ interface Family {
   readonly share: number
 }
 
-export const familyNames = ['ordinary', 'overlapping', 'timeout', 'early end', 'restart', 'outside events'] as const
+export const familyNames = [
+  'ordinary',
+  'overlapping',
+  'timeout',
+  'early end',
+  'restart',
+  'outside events',
+  'throttled',
+] as const
 export type FamilyName = (typeof familyNames)[number]
 
 function findFamily(name: FamilyName, driver: Driver): Family | undefined {
@@ -56,6 +65,8 @@ function findFamily(name: FamilyName, driver: Driver): Family | undefined {
       return isDataApi ? { plans: restartPlans, share: 1 } : undefined
     case 'outside events':
       return isDataApi ? { plans: outsideEventPlans, share: 0.3 } : undefined
+    case 'throttled':
+      return driver.throttler === undefined ? undefined : { plans: throttledPlans, share: 1.5 }
   }
 }
 
@@ -90,9 +101,10 @@ export function listSuites(drivers: readonly Driver[], name: FamilyName, fractio
     }
 
     const numRuns = Math.ceil(planCount * driver.share * family.share * fraction)
+    const variant = driver.throttler === undefined ? driver.version : 'using createRdsDataClient()'
     return {
       driver,
-      label: `${[driver.name, driver.version].join(' ').trim()} (OUTBOX_SEED=${seed})`,
+      label: `${[driver.name, variant].join(' ').trim()} (OUTBOX_SEED=${seed})`,
       timeout: shrinkMs + 60_000 + numRuns * 1_000,
       // Each driver gets different plans.
       checkPlans: (check) => checkPlans(family.plans, { seed: seed + index, numRuns }, check),
