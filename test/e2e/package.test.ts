@@ -409,7 +409,7 @@ export const kindOf = (error: unknown): string => (error instanceof SqlError ? e
     const installedPackages = [...dependencies, ...peers, '@types/aws-lambda', '@types/node', '@types/pg', 'vitest']
     const project = await createProject(path.join(tempDir.directory, 'manual'), packed.tarball, installedPackages)
 
-    expect(compiledPages()).toHaveLength(14)
+    expect(compiledPages()).toHaveLength(15)
     expect(writeCdkProject(project.folder)).toBeGreaterThan(15)
     // The template installs TypeScript 7.
     expect(await project.node(path.resolve('node_modules/typescript-7/bin/tsc'))).toEqual({ code: 0, out: '', err: '' })
