@@ -3,13 +3,14 @@
 //   npx tsx test/rigs/releases/npm-versions.ts
 // It needs a package registry. Commit first: the tarball has the working tree, and the git URL has HEAD.
 import assert from 'node:assert'
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root } from '../../../scripts/build.mjs'
 import type { Step } from '../../../scripts/support/steps.js'
 import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { findCodeBlocks } from '../../support/manual/code-blocks.js'
+import { buildShellVariables, createProject } from './fresh-project.js'
 
 const TOOLCHAINS = [
   { node: 20, npm: 10 },
@@ -22,21 +23,8 @@ const getFolder = (name: string, { npm }: Toolchain): string => path.join(direct
 
 /** Runs a shell script, using the toolchain's `node` and `npm` if specified. */
 function runShell(cwd: string, script: string, toolchain?: Toolchain): Promise<string> {
-  // `npm run` and `npx` pass their own npm's settings on.
-  const npmSettings = Object.keys(process.env).filter((name) => /^npm_(?!config_(registry|cache)$)/.test(name))
-  const tools = toolchain === undefined ? [] : [path.join(getFolder('tools', toolchain), 'node_modules/.bin')]
-  return run(cwd, ['sh', '-ec', script], {
-    ...Object.fromEntries(npmSettings.map((name) => [name, undefined])),
-    PATH: [...tools, process.env['PATH']].join(path.delimiter),
-    NO_COLOR: '1',
-    npm_config_audit: 'false',
-  })
-}
-
-async function createProject(folder: string, manifest: object = {}): Promise<string> {
-  await mkdir(folder)
-  await writeFile(path.join(folder, 'package.json'), JSON.stringify({ private: true, ...manifest }))
-  return folder
+  const toolsFolder = toolchain === undefined ? undefined : getFolder('tools', toolchain)
+  return run(cwd, ['sh', '-ec', script], buildShellVariables(toolsFolder))
 }
 
 async function installFromGit(): Promise<string> {
