@@ -1,8 +1,8 @@
-import { Aspects, CfnParameter, Size } from 'aws-cdk-lib'
+import { Aspects, CfnParameter, DefaultTokenResolver, Reference, Size, StringConcat, Tokenization } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { type CfnFunction, type Function as LambdaFunction, LayerVersion } from 'aws-cdk-lib/aws-lambda'
 import { Construct } from 'constructs'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { resolveTiming } from '../../lib/construct/timing.js'
 import { OutboxRelay } from '../../lib/index.js'
 import {
@@ -99,6 +99,22 @@ test("the helper function inherits the relay's settings from CDK props, methods,
     BY_ASPECT: '2',
     BY_OVERRIDE: '3',
   })
+})
+
+test("the helper function's environment has no CDK reference to the helper, which CDK 2.280 would reject", () => {
+  const stack = otherStack()
+  const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
+  Template.fromStack(stack)
+  const helper = outbox.node.findChild('Helper').node.findChild('Function').node.defaultChild as CfnFunction
+  const resolver = new DefaultTokenResolver(new StringConcat())
+  const resolveToken = vi.spyOn(resolver, 'resolveToken')
+
+  Tokenization.resolve(helper.environment, { scope: helper, resolver, preparing: true })
+
+  const references = resolveToken.mock.calls.map(([token]) => token).filter((token) => Reference.isReference(token))
+  const targets = references.map(({ target }) => target.node.path)
+  expect(targets).toContain('shop/Outbox/Users/Relay/Resource')
+  expect(targets).not.toContain(helper.node.path)
 })
 
 test.each([
