@@ -1,10 +1,11 @@
-import { Stack, Token, TokenComparison } from 'aws-cdk-lib'
+import { Aws, Stack, Token, TokenComparison } from 'aws-cdk-lib'
 import type { Construct, IConstruct } from 'constructs'
 import { throwConfigError } from '../../src/config/problem.js'
 import type { Route } from '../../src/core/model/route.js'
 import type { OutboxLocation } from './cluster.js'
 import type { OutboxDestination } from './destination.js'
 import { deriveInstallationName } from './installation.js'
+import { findReferencedResources } from './other-stacks.js'
 import { warn } from '../shared/warnings.js'
 
 /** The properties of an outbox that are checked against the app's other constructs. */
@@ -56,23 +57,28 @@ export function registerOutbox(outbox: Neighbor): void {
  * Rejects two outboxes in the same schema. A PostgreSQL schema belongs to one database, but a MySQL schema is
  * cluster-wide.
  */
-function checkSchemaCollision({ construct, location }: Neighbor, other: Neighbor): void {
-  const { clusterArn, server, database, schema } = location
-  const isSameCluster = clusterArn !== undefined && other.location.clusterArn === clusterArn
-  const isSameServer =
-    server !== undefined && other.location.server?.host === server.host && other.location.server.port === server.port
-  if (!(isSameCluster || isSameServer) || other.location.schema !== schema) {
+function checkSchemaCollision(outbox: Neighbor, other: Neighbor): void {
+  const { construct, location } = outbox
+  const { database, schema } = location
+  const serverMatch = compareServers(outbox, other)
+  if (serverMatch === 'different' || other.location.schema !== schema) {
     return
   }
 
   const formatProblem = (detail: string): string =>
     `is "${schema}" for ${construct.node.path}, which conflicts with ${other.construct.node.path} ${detail}. ` +
     `Use a separate schema, such as schema: "${deriveInstallationName(construct)}"`
+  const engine = location.engine ?? other.location.engine
+  if (serverMatch === 'same-host-name') {
+    if (other.location.database === database || engine === 'mysql') {
+      warn(construct, 'schemaMayCollide', `schema ${formatProblem('if their host name refers to the same server')}`)
+    }
+    return
+  }
+
   if (other.location.database === database) {
     throwConfigError('schema', formatProblem(`in the same database ("${database}")`))
   }
-
-  const engine = location.engine ?? other.location.engine
   if (engine === 'mysql') {
     throwConfigError('schema', formatProblem('because on MySQL a schema is shared by the whole cluster'))
   }
@@ -80,6 +86,32 @@ function checkSchemaCollision({ construct, location }: Neighbor, other: Neighbor
     warn(construct, 'schemaMayCollide', `schema ${formatProblem('if the cluster runs MySQL')}`)
   }
 }
+
+/** In different accounts or regions, the same export name or private host name can refer to different servers. */
+function compareServers(outbox: Neighbor, other: Neighbor): 'same' | 'same-host-name' | 'different' {
+  const isSameEnvironment = mightShareAccount(outbox, other)
+  const isSameValue = (value: string, otherValue: string | undefined): boolean =>
+    value === otherValue && (isSameEnvironment || !variesByAccount(value))
+
+  const { clusterArn, server } = outbox.location
+  if (clusterArn !== undefined && isSameValue(clusterArn, other.location.clusterArn)) {
+    return 'same'
+  }
+
+  const otherServer = other.location.server
+  if (server === undefined || server.port !== otherServer?.port || !isSameValue(server.host, otherServer.host)) {
+    return 'different'
+  }
+  return isSameEnvironment || refersToResource(server.host) ? 'same' : 'same-host-name'
+}
+
+/** Returns whether each account resolves a value separately, as it does for `Fn.importValue`. */
+function variesByAccount(value: string): boolean {
+  const accountPart = value.replaceAll(Aws.PARTITION, '').replaceAll(Aws.REGION, '')
+  return Token.isUnresolved(accountPart) && !refersToResource(value)
+}
+
+const refersToResource = (value: string): boolean => findReferencedResources(value).length > 0
 
 /**
  * Returns whether two outboxes might deploy to the same account and region. If not, they can safely use the same name.

@@ -1,8 +1,11 @@
-import { NestedStack, Stack, Stage, type StackProps } from 'aws-cdk-lib'
+import { Aws, Fn, NestedStack, Stack, Stage, type StackProps } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { Construct } from 'constructs'
 import { describe, expect, it } from 'vitest'
 import { type OutboxCluster, OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
+import { createExistingApp } from './existing-app.js'
+import { isolatedVpc } from './network-support.js'
 import {
   getFunctionEnvironment,
   otherStack,
@@ -77,6 +80,48 @@ describe('two outboxes in one app', () => {
   })
 })
 
+describe('two outboxes in the same schema', () => {
+  const TWO_ACCOUNTS = ['111122223333', '444455556666']
+  const ONE_ACCOUNT = ['111122223333', '111122223333']
+
+  /** Returns the outcome of connecting a stack in each account to the same cluster ARN or host. */
+  function connectStacks(accounts: readonly string[], { clusterArn, host }: { clusterArn?: string; host?: string }) {
+    const app = temporaryApp()
+    try {
+      const warnings = accounts.flatMap((account, index) => {
+        const stack = new Stack(app, `shop${index}`, { env: { account, region: 'eu-central-1' } })
+        const { secret } = buildOutboxProps(stack, {}).cluster as OutboxCluster
+        const endpoint = { engine: 'postgres', host: host ?? `db${index}.example.com` }
+        const cluster = { clusterArn, endpoint, secret, database: 'shop' } as never
+        addOutbox(stack, 'Outbox', { cluster, connection: 'direct', vpc: isolatedVpc(stack) })
+        return getWarningIds(stack)
+      })
+      return warnings.includes('schemaMayCollide') ? 'a warning' : 'no message'
+    } catch (error) {
+      expect(String(error)).toContain('conflicts with')
+      return 'an error'
+    }
+  }
+
+  const buildArn = (partition: string, account: string) => `arn:${partition}:rds:eu-central-1:${account}:cluster:shop`
+
+  it.each<[string, string, () => { clusterArn?: string; host?: string }]>([
+    ['no message', 'an exported ARN', () => ({ clusterArn: Fn.importValue('ClusterArn') })],
+    ['no message', 'an exported host name', () => ({ host: Fn.importValue('Host') })],
+    ['no message', "an ARN with each stack's account", () => ({ clusterArn: buildArn('aws', Aws.ACCOUNT_ID) })],
+    ['a warning', 'a literal host name', () => ({ host: 'db.internal.example.com' })],
+    ['an error', 'a literal ARN', () => ({ clusterArn: buildArn('aws', '111122223333') })],
+    ['an error', 'an ARN with a partition token', () => ({ clusterArn: buildArn(Aws.PARTITION, '111122223333') })],
+    ['an error', "a cluster construct's ARN", () => ({ clusterArn: createExistingApp().cluster.clusterArn })],
+    ['an error', "a cluster construct's host", () => ({ host: createExistingApp().cluster.clusterEndpoint.hostname })],
+  ])('get %s in two accounts and an error in one if they share %s', (outcome, _, getAddress) => {
+    const address = getAddress()
+
+    expect(connectStacks(TWO_ACCOUNTS, address)).toBe(outcome)
+    expect(connectStacks(ONE_ACCOUNT, address)).toBe('an error')
+  })
+})
+
 describe('the installation name', () => {
   it('defaults to a unique SQL identifier, even for long construct paths with the same prefix', () => {
     const stack = otherStack()
@@ -140,6 +185,31 @@ describe('the installation name', () => {
   ])('synthesis emits %s', (_, buildStack, installation, isShared) => {
     const stack = buildStack()
     addOutbox(stack, 'Outbox', installation === undefined ? {} : { installation })
+
+    expect(getWarningIds(stack).includes('installationSharedByStages')).toBe(isShared)
+  })
+
+  it.each([
+    { path: 'Pipeline/Prod/Shop', stackName: undefined, isShared: false },
+    { path: 'Pipeline/Prod/Shop', stackName: 'shop-prod', isShared: false },
+    { path: 'Prod/backend/shop', stackName: undefined, isShared: false },
+    { path: 'OrderService', stackName: 'orderservice', isShared: false },
+    { path: 'ShopProd', stackName: 'shop-prod', isShared: false },
+    { path: 'ShopProd', stackName: 'shop-prod-blue', isShared: true },
+    { path: 'Products', stackName: 'products-prod', isShared: true },
+    { path: 'DevPortal', stackName: 'dev-portal-dev', isShared: true },
+    { path: 'Shop', stackName: 'shop-pr-12', isShared: true },
+    { path: 'backend/Shop', stackName: 'shop20270104', isShared: true },
+  ])('is shared by stages: $isShared, for the stack $path named $stackName', ({ path, stackName, isShared }) => {
+    const ids = path.split('/')
+    let scope: Construct = temporaryApp()
+    for (const id of ids.slice(0, -1)) {
+      const Scope = { Pipeline: Stack, Prod: Stage }[id] ?? Construct
+      scope = new Scope(scope, id)
+    }
+    const stack = new Stack(scope, ids.at(-1), { env, stackName })
+
+    addOutbox(stack, 'Outbox')
 
     expect(getWarningIds(stack).includes('installationSharedByStages')).toBe(isShared)
   })
