@@ -19,10 +19,7 @@ export const DEFAULT_TIMEOUT_SECONDS = 30
 export const serviceUserOptions = z.strictObject({
   role: z
     .string()
-    .regex(
-      /^[a-z][a-z\d_]{0,31}$/,
-      'must be 1 to 32 lowercase letters, digits or _, beginning with a letter, and cannot be an unresolved token',
-    )
+    .regex(/^[a-z][a-z\d_]{0,31}$/, 'must be 1 to 32 lowercase letters, digits or _, beginning with a letter')
     .refine(
       (role) => !/^(pg_|rds|aws_|outbox_|(public|none)$)/.test(role),
       'must not be a built-in database or outbox role. Choose a role name for your service and grant the built-in role to it',

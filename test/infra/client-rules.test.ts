@@ -1,9 +1,9 @@
 // `Template.fromStack` throws if a template has a circular dependency.
-import { Fn, NestedStack, Stack } from 'aws-cdk-lib'
+import { CfnCondition, CfnResource, Fn, NestedStack, RemovalPolicy, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { InterfaceVpcEndpointAwsService, Peer, Port, SecurityGroup } from 'aws-cdk-lib/aws-ec2'
 import { Cluster, ContainerImage, FargateService, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs'
-import { CfnDBProxy, DatabaseProxy, ProxyTarget } from 'aws-cdk-lib/aws-rds'
+import { CfnDBInstance, CfnDBProxy, DatabaseProxy, ProxyTarget } from 'aws-cdk-lib/aws-rds'
 import { Trigger } from 'aws-cdk-lib/triggers'
 import type { Construct } from 'constructs'
 import { describe, expect, it } from 'vitest'
@@ -59,6 +59,59 @@ describe.each<[string, (app: ExistingApp) => Construct, string]>([
     for (const prefix of ['ClusterWriter', 'ClusterSecretAttachment', 'ClusterProxyProxyTargetGroup']) {
       expect(ids).toContainEqual(expect.stringMatching(`^${prefix}`))
     }
+  })
+
+  it('does not wait for a proxy that depends on it', () => {
+    const app = createExistingApp()
+    const { stack, vpc, cluster } = app
+    const construct = addConstruct(app)
+    cluster.addProxy('Later', { vpc, secrets: [cluster.secret!] }).node.addDependency(construct)
+    cluster.addProxy('Earlier', { vpc, secrets: [cluster.secret!] })
+
+    const { ids } = readDependencies(stack, type)
+
+    expect(ids).not.toContainEqual(expect.stringContaining('Later'))
+    expect(ids).toContainEqual(expect.stringMatching(/^ClusterEarlierProxyTargetGroup/))
+  })
+
+  it.each(['cluster', 'nested stack in the cluster'])('waits for the writer from inside the %s', (location) => {
+    const app = createExistingApp()
+    const isNested = location !== 'cluster'
+    const scope = isNested ? new NestedStack(app.cluster, 'Nested') : app.cluster
+    addConstruct({ ...app, stack: scope as Stack })
+
+    const { ids } = readDependencies(app.stack, isNested ? 'AWS::CloudFormation::Stack' : type)
+
+    expect(ids).toContainEqual(expect.stringMatching(/^ClusterWriter/))
+  })
+
+  it.each([
+    { conditional: ['reader'], waitsForReader: false },
+    { conditional: ['reader by override'], waitsForReader: false },
+    { conditional: ['reader', 'writer'], waitsForReader: true },
+    { conditional: ['reader', 'construct'], waitsForReader: true },
+    { conditional: [], waitsForReader: true },
+  ])('waits for a reader: $waitsForReader, with a condition on $conditional', ({ conditional, waitsForReader }) => {
+    const app = createExistingApp()
+    const { stack, cluster } = app
+    const reader = new CfnDBInstance(cluster, 'Reader', { dbClusterIdentifier: cluster.clusterIdentifier })
+    reader.applyRemovalPolicy(RemovalPolicy.DESTROY)
+    const scopes = { reader, writer: cluster.node.findChild('Writer'), construct: addConstruct(app) }
+
+    const condition = new CfnCondition(stack, 'IsProd', { expression: Fn.conditionEquals('a', 'b') })
+    for (const [name, scope] of Object.entries(scopes)) {
+      const resources = scope.node.findAll().filter((part) => CfnResource.isCfnResource(part))
+      for (const { cfnOptions } of conditional.includes(name) ? resources : []) {
+        cfnOptions.condition = condition
+      }
+    }
+    if (conditional.includes('reader by override')) {
+      reader.addOverride('Condition', 'IsProd')
+    }
+
+    const { ids } = readDependencies(stack, type)
+    expect(ids).toContainEqual(expect.stringMatching(/^ClusterWriter/))
+    expect(ids.some((id) => id.startsWith('ClusterReader'))).toBe(waitsForReader)
   })
 
   it('waits for a cluster in another stack', () => {
