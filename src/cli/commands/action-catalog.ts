@@ -33,10 +33,6 @@ export const actionCommands: readonly ActionCommand[] = [
         'outbox reroute --destination old --to bus --limit all --reason "old is gone"',
         'events for a removed destination',
       ],
-      [
-        'outbox reroute --destination "" --type OrderPaid --to bus --limit all --reason "had no route"',
-        'events without a route',
-      ],
     ],
   },
   {

@@ -35,6 +35,7 @@ export async function findPreviewRisk(
     hasSkipped: traits.some(({ isSkipped }) => isSkipped),
     hasScheduled: traits.some(({ isScheduled }) => isScheduled),
     hasThrottled: traits.some(({ retryErrorCode }) => isThrottlingError(retryErrorCode)),
+    hasUnrouted: queued.some(({ destination }) => destination === ''),
     hasDeliveredToTarget: traits.some(({ isDeliveredToTarget }) => isDeliveredToTarget),
     isTargetPaused: pauses.some(({ destination }) => destination === intent.filter.to),
   })

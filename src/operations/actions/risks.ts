@@ -14,6 +14,8 @@ export interface Selection {
   readonly hasSkipped: boolean
   readonly hasScheduled: boolean
   readonly hasThrottled: boolean
+  /** Whether the filter matches any events that have no route. */
+  readonly hasUnrouted: boolean
   /** Whether the target of a reroute has already received any of the events. */
   readonly hasDeliveredToTarget: boolean
   readonly isTargetPaused: boolean
@@ -26,6 +28,10 @@ export const SKIPPED_RETRY_RISK =
   'skipped or released events arrive after newer events with the same key. Retry them only if consumers can handle that'
 
 export const LATE_RECOVERY_RISK = 'the recovered events arrive after any newer events with the same key'
+
+const UNROUTED_REROUTE_RISK =
+  'events that have no route go only to this destination, even if you add a route later, and a consumer that does not ' +
+  'know their type drops them. To reach every consumer, deploy the consumers and then add a route instead'
 
 export const REFUSED_ROW_RISKS = {
   send: LATE_RECOVERY_RISK,
@@ -65,6 +71,7 @@ export function findRerouteRisk({
   filter,
   hasOrderingKeys,
   hasSkipped,
+  hasUnrouted,
   hasDeliveredToTarget,
   isTargetPaused,
 }: Selection): string | null {
@@ -76,6 +83,7 @@ export function findRerouteRisk({
     : describeRerouteOrderRisk({ isTargetPaused })
 
   return joinRisks(
+    hasUnrouted && UNROUTED_REROUTE_RISK,
     (hasOrderingKeys || hasSkipped) && orderRisk,
     hasDeliveredToTarget &&
       'the target has already received some of these events, so consumers without an inbox process them twice',

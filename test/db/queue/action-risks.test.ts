@@ -69,6 +69,8 @@ const setups = {
     await attempt('Both', null, failed)
     await settle('b', await claim('b'), delivered)
   },
+  'an event without a route': () => write('Unknown', null),
+  'events with and without a route': () => write('Unknown', null).then(() => write('E', null)),
   'a delivered event': () => attempt('E', 'k', delivered),
   'a delivered event without a key': () => attempt('E', null, delivered),
   'a discarded event': () => write('E', 'k').then(() => act('discard', {})),
@@ -97,6 +99,8 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['reroute', 'a failed event that destination b received', { to: 'b' }, /^the target has already received/],
   ['reroute', 'a failure while destination b is paused', { to: 'b' }, /that the target has received$/],
   ['reroute', 'a failure while destination b is paused', { to: 'c' }, /pause the target/],
+  ['reroute', 'an event without a route', { destination: '', to: 'b' }, /only to this destination.*drops them/],
+  ['reroute', 'events with and without a route', { to: 'b' }, /^events that have no route/],
   ['release', 'a blocking failure', {}, /out of order/],
   ['discard', 'a rejected event', { errorCode: 'InternalError' }, /healthy events.*by ID and destination$/],
   ['discard', 'a healthy event behind a failure', {}, /have not failed.*by the failed status$/],
@@ -119,6 +123,8 @@ test.each<[ActionName | 'retry', Setup, ActionFilter]>([
   ['retry', 'a released event among blocking failures', { orderingKey: 'other' }],
   ['send', 'a rejected event', {}],
   ['reroute', 'a failed event that destination b received', { to: 'c' }],
+  ['reroute', 'events with and without a route', { destination: 'a', to: 'b' }],
+  ['reroute', 'events with and without a route', { eventType: 'E', to: 'b' }],
   ['discard', 'a blocking failure', { errorCode: 'X', status: 'failed' }],
   ['discard', 'a healthy event behind a failure', { errorCode: 'X' }],
   ['discard', 'a healthy event behind a failure', { status: 'pending' }],
