@@ -99,6 +99,12 @@ export function isGrowing({ written, delivered, secondsLeft }: Throughput): bool
   return secondsLeft === null && written > delivered && written >= MIN_LOAD_PER_MINUTE
 }
 
+/** Returns whether the whole backlog will be delivered before a change to its bottleneck could help. */
+export function isAboutToClear(throughput: Throughput | null): boolean {
+  const secondsLeft = throughput?.secondsLeft ?? 0
+  return secondsLeft > 0 && secondsLeft < 60 && throughput?.isPartial !== true
+}
+
 function roundRate(perMinute: number): number {
   return perMinute < 10 ? Number(perMinute.toFixed(1)) : Math.round(perMinute)
 }

@@ -1,4 +1,5 @@
 import { RETRY_AFTER } from '../../core/model/outcome.js'
+import { plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Contrast, Trait } from '../diagnostics/contrast.js'
 import type { BlockingEvents, DeliveryError, Diagnostic, RejectedEvents } from '../diagnostics/diagnostic.js'
 import { describeBottleneck, throttlingFix } from './bottleneck-text.js'
@@ -30,6 +31,16 @@ const fixesIfOthersAccepted: typeof fixes = {
   other: 'fix the problem that causes the destination to reject these events',
 }
 
+/** The codes of AWS's server errors, in the form returned by `plainCode`. */
+const SERVER_ERROR_CODES = new Set([
+  'Internal',
+  'InternalError',
+  'InternalFailure',
+  'InternalServer',
+  'InternalServerError',
+  'ServiceUnavailable',
+])
+
 export function explainOutage(diagnostic: DiagnosticWithCause<'destination-down'>, format: CountFormat): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
   const failing = rejectsAll ? 'it is reachable but rejects every request' : 'it is down and not accepting requests'
@@ -58,7 +69,7 @@ export function explainOutage(diagnostic: DiagnosticWithCause<'destination-down'
       advice: 'the relays keep retrying and will deliver the events once the destination accepts them',
     }
   }
-  return { evidence, advice: appendNextStep(fix, diagnostic) }
+  return { evidence, advice: adviseOnServerError(diagnostic) ?? appendNextStep(fix, diagnostic) }
 }
 
 export function explainRetrying(
@@ -80,7 +91,7 @@ export function explainRetrying(
 
   // Qualify the advice because the problem may be over. In a large backlog, events keep their last error until they're
   // retried.
-  const mightBeResolved = error.kind === 'other' && diagnostic.actions[0]?.action === 'send'
+  const mightBeResolved = error.kind === 'other' && !isServerError(error) && diagnostic.actions[0]?.action === 'send'
   return {
     evidence,
     advice: mightBeResolved && !mayBeFixed(diagnostic) ? `unless the error was temporary, ${advice}` : advice,
@@ -130,7 +141,24 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, summary: str
 
   const fix = error.advice ?? (acceptsOthers ? fixesIfOthersAccepted : fixes)[error.kind]
   const qualifiedFix = mayBeFixed(diagnostic) ? `if the problem is not fixed yet, ${fix}` : fix
-  return { evidence, advice: slots?.advice ?? appendNextStep(qualifiedFix, diagnostic) }
+  return {
+    evidence,
+    advice: slots?.advice ?? adviseOnServerError(diagnostic) ?? appendNextStep(qualifiedFix, diagnostic),
+  }
+}
+
+function isServerError({ code }: DeliveryError): boolean {
+  return SERVER_ERROR_CODES.has(plainCode(code))
+}
+
+/** A server error can affect any event, so accepted events don't show that the rejected ones are at fault. */
+function adviseOnServerError({ error, actions }: Diagnostic & { readonly error: DeliveryError }): string | undefined {
+  if (!isServerError(error)) {
+    return undefined
+  }
+
+  const events = actions[0]?.action === 'redrive' ? 'failed events' : 'events'
+  return `this is an AWS server error and may have been temporary, so first retry the ${events}. If it happens again, check the AWS Health Dashboard`
 }
 
 /** Later deliveries suggest a recovery, unless the errors were caused by throttling or by the events themselves. */

@@ -148,13 +148,13 @@ test('outbox status reports failed events and those they block as one problem wi
   const failed = {
     ...cause,
     failed: true,
-    errorCode: 'InternalError',
+    errorCode: 'Unknown',
     error: 'gave up after 10 charged attempts',
     behind: 200,
   }
 
   expect(findProblems({ causes: [failed] })).toEqual([
-    `failed problem: InternalError at "orders"
+    `failed problem: Unknown at "orders"
 - event ${id} failed 3 hours ago, and 200 later events with the same ordering key are waiting behind it
 - the destination accepted other events during this time
 - last error: gave up after 10 charged attempts
@@ -163,10 +163,32 @@ outbox retry --id ${id} --destination orders --status failed --reason "..."`,
   ])
   expect(findProblems({ causes: [{ ...failed, events: 12, behind: 0 }] })).toEqual([
     expect.stringMatching(
-      /12 events failed, the first 3 hours ago[^]*--status failed --error InternalError --limit all --reason "..."$/,
+      /12 events failed, the first 3 hours ago[^]*--status failed --error Unknown --limit all --reason "..."$/,
     ),
   ])
 })
+
+describe.each(['InternalError', 'InternalFailure', 'InternalException', 'ServiceUnavailable'])(
+  'for the AWS server error %s, outbox status first suggests a retry of',
+  (errorCode) => {
+    const paused = { seconds: 1, errorCode, error: 'no' }
+
+    test.each<[string, Partial<DeliveryState>]>([
+      ['failed events', { causes: [{ ...cause, errorCode, failed: true, error: 'gave up after 10' }] }],
+      ['overdue events', { causes: [{ ...cause, errorCode }], contrasts: othersAccepted(errorCode) }],
+      [
+        'the backlog of an outage',
+        { causes: [{ ...cause, errorCode }], destinations: [{ ...healthyBacklog, paused }] },
+      ],
+    ])('%s', (_, state) => {
+      expect(findProblems(state)).toEqual([
+        expect.stringMatching(
+          /Action required: this is an AWS server error .* temporary, so first retry .*\noutbox retry /,
+        ),
+      ])
+    })
+  },
+)
 
 test('outbox status reports failed and pending events with the same error as one problem', () => {
   const pending = { ...cause, errorCode: 'InternalError', events: 4, behind: 6 }
@@ -353,7 +375,7 @@ const session = {
 } as const
 const fewKeys = [{ ...cause, events: 8, behind: 4000, orderingKey: 'tenant-1' }]
 const manyKeys = { ...cause, events: 100, behind: 4000, keysBehind: 100, orderingKey: 'tenant-1' }
-const rejected = { ...cause, errorCode: 'InternalError', events: 5 }
+const rejected = { ...cause, errorCode: 'Unknown', events: 5 }
 
 test.each<[string, Partial<DeliveryState>, RegExp]>([
   ['checking again if no relay has measured its load', {}, /run outbox status again/],
@@ -426,6 +448,21 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
   const problems = findProblems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 800), ...state })
 
   expect(problems.map((problem) => /^Action required: .*/m.exec(problem)?.[0])).toEqual([expect.stringMatching(advice)])
+})
+
+describe('for an overdue backlog behind one key, outbox status', () => {
+  const backlog = { ...cause, events: 1, behind: 999, keysBehind: 1, orderingKey: 'tenant-1' }
+  const drainAt = (perMinute: number) => ({ causes: [backlog], loads: buildLoads({}), traffic: traffic(0, perMinute) })
+
+  test('suggests waiting if it will clear within a minute', () => {
+    expect(findProblems(drainAt(1200))).toEqual([
+      expect.stringMatching(/clear in about 50 seconds[^]*Action required: wait for the backlog to clear.*$/),
+    ])
+  })
+
+  test('suggests more ordering keys if it will take a minute', () => {
+    expect(findProblems(drainAt(1000))).toEqual([expect.stringMatching(/granular ordering keys.*\nRisk: /)])
+  })
 })
 
 describe('in outbox status, a backlog with only a few ordering keys', () => {
@@ -531,7 +568,7 @@ test('outbox status still suggests raising requestsInFlight if a few events are 
 
   expect(findProblems({ ...state, loads: buildLoads({ busyPercent: 95, failingPercent: 1 }) })).toEqual([
     expect.stringContaining('requestsInFlight'),
-    expect.stringContaining('InternalError'),
+    expect.stringContaining('Unknown'),
   ])
 })
 
@@ -761,7 +798,7 @@ test.each([
 })
 
 test('outbox status still suggests a retry for a failed event whose error message was erased', () => {
-  const failed: Cause = { ...cause, failed: true, errorCode: 'InternalError', error: '[erased]' }
+  const failed: Cause = { ...cause, failed: true, errorCode: 'Unknown', error: '[erased]' }
 
   expect(findProblems({ causes: [failed] })).toEqual([
     expect.stringMatching(/retry the failed events\noutbox retry --id/),

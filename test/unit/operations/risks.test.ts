@@ -63,6 +63,11 @@ describe('the advice in outbox status', () => {
 
   test.each<[string, Problem, RegExp]>([
     ['a hot key', finding('backlog-growing', hotKey), /overtake the backlog.*only for new entities/],
+    [
+      'a hot key whose backlog is too large to estimate',
+      finding('backlog-late', { ...hotKey, throughput: { secondsLeft: 5, isPartial: true } }),
+      /overtake the backlog/,
+    ],
     ['a database-bound backlog', finding('backlog-late', { bottleneck: { kind: 'database' } }), /add load/],
     ['a misspelled destination', misspelled, /after any newer events.*pause the target/],
     [
