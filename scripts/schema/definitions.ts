@@ -44,13 +44,12 @@ export async function recordDefinitions(
     switch (attribute) {
       case 'primary key':
       case 'trigger':
+      case 'firing':
       case 'row security':
+      case 'visibility':
         return true
       case 'index':
         return value.startsWith('UNIQUE')
-      // `doctor` has a separate check for a disabled `enqueue` trigger, which also finds the missed events.
-      case 'firing':
-        return object !== 'events.enqueue'
       // On MySQL, the routines in numbered migrations stand in for those of earlier releases, which an upgrade keeps.
       case 'body':
         return engine === 'postgres' || hasFunctionFile

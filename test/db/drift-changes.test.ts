@@ -150,6 +150,10 @@ const alterations: Record<string, Record<string, Alteration>> = {
       }
     : {
         'fires on another event': editTrigger((sql) => sql.replace(' INSERT ON ', ' UPDATE ON ')),
+        'is recreated with a condition and without its mode': (object) =>
+          [editTrigger((sql) => sql.replace(/(WHEN .*\s)?EXECUTE/, 'WHEN (false) EXECUTE'))(object, '') ?? []]
+            .flat()
+            .slice(0, -1),
         'fires for fewer columns': editTrigger((sql) => sql.replace(' UPDATE ON ', ' UPDATE OF name ON ')),
         'loses its transition table': editTrigger((sql) => sql.replace('REFERENCING NEW TABLE AS new_events', '')),
         'has another condition': editTrigger((sql) => sql.replace(/(WHEN .*\s)?EXECUTE/, 'WHEN (false) EXECUTE')),
@@ -157,7 +161,12 @@ const alterations: Record<string, Record<string, Alteration>> = {
           sql.replace(/FUNCTION \w+/, 'FUNCTION suppress_redundant_updates_trigger'),
         ),
       },
-  firing: { 'is disabled': (object) => `ALTER TABLE ${schema}.${object.replace('.', ' DISABLE TRIGGER ')}` },
+  firing: {
+    // `doctor` has a separate check for `enqueue`, which drift.test.ts covers.
+    'is disabled': (object) =>
+      object === 'events.enqueue' ? undefined : `ALTER TABLE ${schema}.${object.replace('.', ' DISABLE TRIGGER ')}`,
+  },
+  visibility: { 'is lost': (object) => `ALTER TABLE ${schema}.${object.replace('.', ' ALTER INDEX ')} INVISIBLE` },
   body: {
     'is edited': (object) => {
       const sql = findSql('routine', toRoutineName(object))
@@ -202,7 +211,7 @@ const definitions = [...readExpectedDefinitions(engine)].map(([key, value]) => (
 
 /** Objects that always run, because each has a different risk or fix. */
 const notableObjects =
-  /^(inbox_events|events|queue_seq|held_rows_position_seq|enqueue\(.*|keep_pause.*|inbox_mark_call.*|SEQUENCE .*|.*outbox\.refused_rows.*)$|\.(enqueue|keep_pause|events_idempotency_key)/
+  /^(inbox_events|events|queue_seq|held_rows_position_seq|enqueue\(.*|keep_pause.*|inbox_mark_call.*|SEQUENCE .*|.*outbox\.refused_rows.*)$|\.(enqueue|keep_pause|events_idempotency_key|queue_priority|leases_token)/
 const shouldTestAll = process.env['OUTBOX_TEST_ALL_DEFINITIONS'] === '1'
 
 const cases = Object.entries(alterations).flatMap(([attribute, ways]) =>
@@ -226,7 +235,8 @@ test.each(cases)(
   async ({ attribute, object, sql }) => {
     const isWarning =
       ['security', 'search path', 'persistence', 'row security'].includes(attribute) ||
-      object === 'held_rows_position_seq'
+      object === 'held_rows_position_seq' ||
+      (attribute === 'visibility' && !/\.(events_idempotency_key|queue_(event|key|next|priority))$/.test(object))
     const name = toRoutineName(object).split(/[. ]/).at(-1) ?? ''
     for (const statement of sql) {
       await admin.query(statement)
@@ -237,12 +247,63 @@ test.each(cases)(
 
     expect(ok).toBe(isWarning)
     expect(text.split('To restore it')[0]).toMatch(new RegExp(`\\b${name}\\b`))
+    expect(text.split(`trigger ${name} `).length).toBeLessThanOrEqual(2)
     expect(await rig.checkSchema(schema)).toEqual(HEALTHY)
   },
 )
 
+const on = (postgres: string | undefined, mysql: string | undefined) => (isMysql ? mysql : postgres)
+
+describe.each([
+  ['inbox_events', 'consumer, event_id, replay_id'],
+  ['inbox', 'event_id, replay_id'],
+])('doctor warns about table %s, and its fix restores it, if', (table, key) => {
+  const alter = `ALTER TABLE ${table}`
+  const dropKey = `DROP ${on(`CONSTRAINT ${table}_pkey`, 'PRIMARY KEY')}`
+
+  const inboxChanges = [
+    [
+      'a column has another type',
+      `${alter} ${on('ALTER event_id TYPE varchar(36)', 'MODIFY event_id VARCHAR(36) NOT NULL')}`,
+    ],
+    ['a column loses its default', `${alter} ALTER handled_at DROP DEFAULT`],
+    ['a column is dropped', `${alter} DROP handled_at`],
+    [
+      'its collation ignores case',
+      on(
+        `CREATE COLLATION IF NOT EXISTS caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false); ${alter} ALTER event_id TYPE text COLLATE caseless`,
+        `${alter} CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci`,
+      ),
+    ],
+    [
+      'a unique index has only part of the key',
+      `CREATE UNIQUE INDEX ${on('"by $fix$ ""id"', '`by ``id`')} ON ${table} (event_id)`,
+    ],
+    ['a unique constraint has only part of the key', `${alter} ADD UNIQUE (event_id)`],
+    ['a unique index has only a prefix of the key', on(undefined, `${alter} ADD UNIQUE (event_id(5), replay_id)`)],
+    [
+      'its primary key is narrower than a correct index',
+      `${alter} ${dropKey}, ADD PRIMARY KEY (event_id), ADD UNIQUE (${key})`,
+    ],
+  ].filter((change): change is [string, string] => change[1] !== undefined)
+
+  test.each(inboxChanges)('%s', async (_, sql) => {
+    for (const statement of sql.split('; ')) {
+      await admin.query(statement)
+    }
+
+    const { ok, text } = await rig.checkSchema(schema)
+    await rig.follow(schema, text)
+
+    expect(ok).toBe(true)
+    expect(text.split('To restore it')[0]).toMatch(new RegExp(`\\b${table}\\b`))
+    expect(await rig.checkSchema(schema)).toEqual(HEALTHY)
+    // The migration rebuilds the index on a dropped column.
+    expect(await rig.cli(schema, ['migrate', '--inbox'])).toMatchObject({ code: 0, err: '' })
+  })
+})
+
 describe('doctor and the migration ignore', () => {
-  const on = (postgres: string | undefined, mysql: string | undefined) => (isMysql ? mysql : postgres)
   const dropInboxKey = `ALTER TABLE inbox_events DROP ${on('CONSTRAINT inbox_events_pkey', 'PRIMARY KEY')}`
 
   const ignoredChanges = [
@@ -306,6 +367,11 @@ describe('doctor and the migration ignore', () => {
       "a user's own columns and indexes",
       'ALTER TABLE events ADD tenant VARCHAR(20); CREATE UNIQUE INDEX by_tenant ON events (tenant, id)',
     ],
+    [
+      "an inbox's optional columns, and unique indexes that accept every valid record",
+      `ALTER TABLE inbox_events ADD note VARCHAR(20); CREATE UNIQUE INDEX by_note ON inbox_events (note, event_id)`,
+    ],
+    ["a user's own invisible index", on(undefined, 'CREATE INDEX by_version ON events (event_version) INVISIBLE')],
     [
       "a user's own triggers",
       on(

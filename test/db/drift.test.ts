@@ -5,6 +5,7 @@ import { deadlineAfter } from '../../src/core/model/deadline.js'
 import { openDatabase } from '../../src/db/open-database.js'
 import { withEmptySearchPath } from '../../src/db/shared/empty-search-path.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
+import { inspectDefinitions } from '../../src/store/migrate/inspect.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
 import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store.js'
 import { schemaVersion } from '../../src/store/shared/check-schema.js'
@@ -90,12 +91,33 @@ describe('nothing is reported', () => {
     expect(await checkSchema(schema, api.databaseAs(user))).toEqual(HEALTHY)
   })
 
-  test("for a user's own table named inbox", async () => {
-    const schema = await install()
-    await admin.query(`DROP TABLE ${schema}.inbox`)
-    await admin.query(`CREATE TABLE ${schema}.inbox (id int PRIMARY KEY)`)
+  test.each(['subject', 'event_id', 'replay_id'])(
+    "for a user's own table named inbox with the column %s",
+    async (column) => {
+      const schema = await install()
+      await admin.query(`DROP TABLE ${schema}.inbox`)
+      await admin.query(`CREATE TABLE ${schema}.inbox (id int PRIMARY KEY, ${column} int NOT NULL UNIQUE)`)
+      await admin.query(
+        isMysql
+          ? `CREATE INDEX inbox_handled_at ON ${schema}.inbox (id) INVISIBLE`
+          : `ALTER TABLE ${schema}.inbox SET UNLOGGED, ENABLE ROW LEVEL SECURITY`,
+      )
 
-    expect(await checkSchema(schema)).toEqual(HEALTHY)
+      expect(await checkSchema(schema)).toEqual(HEALTHY)
+    },
+  )
+
+  test.runIf(isMysql)('for the columns of an inbox that the user cannot see', async () => {
+    const schema = await install()
+    const user = await rig.createUser('outbox_writer')
+    await admin.query(`GRANT SELECT (consumer, event_id, replay_id) ON ${schema}.inbox_events TO ${user}`)
+    const database = openDatabase({ kind: 'direct', url: rig.url(user) })
+    onTestFinished(() => database.close())
+
+    const { drift, installed } = await inspectDefinitions(rig.context(schema, database))
+
+    expect(installed.has('inbox inbox_events')).toBe(true)
+    expect(drift.filter(({ problem }) => problem.includes('inbox'))).toEqual([])
   })
 
   const readMajorVersion = (text: unknown) => Number(/\d+/.exec(String(text))?.[0])
@@ -161,6 +183,20 @@ test('doctor says that a partitioned inbox must be replaced before its key can b
   expect(await checkSchema(schema)).toMatchObject({ ok: false, text: like('the table is partitioned') })
 })
 
+test('doctor exits with 0 for an inbox that an ORM created, and prints each warning on a separate line', async () => {
+  const schema = await install()
+  await admin.query(`DROP TABLE ${schema}.inbox_events`)
+  await admin.query(`CREATE TABLE ${schema}.inbox_events (
+    id SERIAL PRIMARY KEY, consumer VARCHAR(191) NOT NULL, event_id VARCHAR(191) NOT NULL UNIQUE,
+    replay_id VARCHAR(191) NOT NULL DEFAULT '', call_id CHAR(36), handled_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP,
+    UNIQUE (consumer, event_id, replay_id))`)
+
+  expect((await doctor(schema)).code).toBe(0)
+  expect((await cli(schema, ['doctor'])).out).toMatch(
+    /^schema +ok: version \d+\n +Warning: index .* only part of .*\n +Warning: the inbox differs/m,
+  )
+})
+
 test("a declared consumer's missing inbox is a warning that the inbox migration resolves", async () => {
   const schema = await install()
   await admin.query(`DROP TABLE ${schema}.inbox_events`)
@@ -203,11 +239,12 @@ describe.runIf(isMysql)('on MySQL', () => {
     const damaged = [erase_step, find_row_problem, read_selector, value_pattern]
 
     // The migration only warns, because calls would fail while it replaced a routine.
-    expect(await rig.migrate(schema)).toMatchObject({ applied: [], problems: [{ problem: like(erase_step) }] })
+    expect(await rig.migrate(schema)).toMatchObject({ applied: [], problems: [{ cure: like(erase_step) }] })
 
     const { code, checks } = await doctor(schema)
     expect(code).toBe(1)
-    expect(checks['schema']?.text.match(/\w+_[\da-f]{8}/g)?.toSorted()).toEqual(damaged)
+    expect(checks['schema']?.text).toMatch(/^the code of routines \w+, \w+, \w+ and 1 more differs/)
+    expect(checks['schema']?.help?.match(/(?<=`\.)\w+/g)?.toSorted()).toEqual(damaged)
     expect(checks['schema']?.help).toMatch(/^first stop .* the services that write events/)
 
     await follow(schema, checks['schema']?.help)
@@ -239,6 +276,47 @@ describe.runIf(isMysql)('on MySQL', () => {
     await follow(schema, help)
     expect(await checkSchema(schema)).toEqual(HEALTHY)
     expect(await admin.query(`SELECT id FROM ${table}`)).toHaveLength(400)
+  })
+
+  test('doctor lists the statements for many routines, because the migration does not run them', async () => {
+    const schema = await install()
+    const routines = await admin.query(`SELECT routine_name AS name FROM information_schema.routines
+      WHERE routine_schema = '${schema}' AND routine_type = 'FUNCTION' AND security_type = 'DEFINER'`)
+    for (const { name } of routines) {
+      await admin.query(`ALTER FUNCTION ${schema}.${String(name)} SQL SECURITY INVOKER`)
+    }
+
+    const { text } = await checkSchema(schema)
+    await follow(schema, text)
+
+    expect(text).toMatch(/routines \w+, \w+, \w+ and \d+ more was changed/)
+    expect(text).not.toContain('outbox migrate')
+    expect(await checkSchema(schema)).toEqual(HEALTHY)
+  })
+
+  test('an invisible index that deliveries force is only a warning while the server uses such indexes', async () => {
+    const schema = await install()
+    await admin.query(`ALTER TABLE ${schema}.queue ALTER INDEX queue_priority INVISIBLE`)
+    expect((await doctor(schema, await rig.createUser('outbox_operator'))).code).toBe(1)
+    expect(await cli(schema, ['migrate'])).toMatchObject({ code: 0, err: like('queue_priority VISIBLE') })
+
+    await admin.query("SET GLOBAL optimizer_switch = 'use_invisible_indexes=on'")
+    onTestFinished(async () => {
+      await admin.query("SET GLOBAL optimizer_switch = 'use_invisible_indexes=off'")
+    })
+    const { code, checks } = await doctor(schema)
+
+    expect(code).toBe(0)
+    expect(checks['schema']?.text).toMatch(/if use_invisible_indexes is turned off.*queue_priority VISIBLE$/)
+  })
+
+  test('the fix for a key says what to do about error 1062', async () => {
+    const schema = await install()
+    await admin.query(`ALTER TABLE ${schema}.events DROP PRIMARY KEY, ADD PRIMARY KEY (id, created_at)`)
+    const advice = like(/error 1062.*stop the services/)
+
+    expect(await checkSchema(schema)).toMatchObject({ ok: false, help: advice })
+    expect(await rig.migrate(schema)).toMatchObject({ problems: [{ problem: advice }] })
   })
 
   test("the migration only warns about a routine's security", async () => {
@@ -281,6 +359,66 @@ describe.runIf(!isMysql)('on PostgreSQL', () => {
     expect(out).toContain('restored: the security of routine enqueue\n')
     expect(await readFunctions(schema)).toEqual(before)
     await service.query(insertEvent(schema))
+  })
+
+  test.each(["SET search_path = ''", 'SET search_path = public, SCHEMA SECURITY INVOKER'])(
+    'doctor prints short lines and one command that repairs every routine after %s',
+    async (clause) => {
+      const schema = await install()
+      await doctor(schema)
+      const routines = await admin.query(
+        `SELECT CAST(oid::regprocedure AS text) AS name FROM pg_proc WHERE pronamespace = '${schema}'::regnamespace`,
+      )
+      await admin.script(
+        routines.map(({ name }) => `ALTER FUNCTION ${String(name)} ${clause.replace('SCHEMA', schema)}`).join(';'),
+      )
+
+      const { out } = await cli(schema, ['doctor'])
+      await follow(schema, (await checkSchema(schema)).text)
+
+      expect(out.split('\n').filter((line) => line.length > 400)).toEqual([])
+      expect(out).toMatch(new RegExp(`search path of .* and \\d+ more .* run outbox migrate --schema ${schema}$`, 'm'))
+      expect(await checkSchema(schema)).toEqual(HEALTHY)
+    },
+  )
+
+  describe.each(['the migration', "doctor's fix"])('%s changes the search path', (repairer) => {
+    test.each([
+      ['enqueue', 'public, SCHEMA, pg_temp', 'SCHEMA, public, pg_temp'],
+      ['enqueue', 'public, SCHEMA', 'SCHEMA, public, pg_temp'],
+      ['enqueue', 'pg_catalog, public, SCHEMA, audit', 'pg_catalog, SCHEMA, public, audit, pg_temp'],
+      ['enqueue', `"$user", "A, ""b"" :c", '', SCHEMA`, 'SCHEMA, "$user", "A, ""b"" :c", pg_temp'],
+      ['enqueue', 'public, audit', 'SCHEMA, pg_temp'],
+      // This routine normally inherits its caller's search path.
+      ['put_off', 'public, SCHEMA', 'SCHEMA, public, pg_temp'],
+      ['put_off', 'public', undefined],
+    ])('of %s from %s to %s', async (routine, before, after) => {
+      const schema = await install()
+      await admin.query(`ALTER FUNCTION ${schema}.${routine} SET search_path = ${before.replace('SCHEMA', schema)}`)
+
+      await (repairer === 'the migration' ? rig.migrate(schema) : follow(schema, (await checkSchema(schema)).text))
+
+      const [row] = await admin.query(`SELECT substr(setting, length('search_path=') + 1) AS path
+        FROM pg_proc, unnest(proconfig) setting
+        WHERE oid = '${schema}.${routine}'::regproc AND starts_with(setting, 'search_path=')`)
+      expect(row?.['path']).toBe(after?.replace('SCHEMA', schema))
+      expect(await checkSchema(schema)).toEqual(HEALTHY)
+    })
+  })
+
+  test('the migration warns about a disabled enqueue trigger, which doctor reports only once', async () => {
+    const schema = await install()
+    await admin.query(`ALTER TABLE ${schema}.events DISABLE TRIGGER enqueue`)
+
+    const migration = await cli(schema, ['migrate'])
+    const { checks } = await doctor(schema)
+
+    expect(migration).toMatchObject({
+      code: 0,
+      err: like(/trigger enqueue is disabled.*ENABLE ALWAYS TRIGGER enqueue/),
+    })
+    expect(checks['schema']).toMatchObject(HEALTHY)
+    expect(checks['trigger']?.ok).toBe(false)
   })
 
   test('a routine with another owner causes a warning, and the migration repairs the others', async () => {

@@ -59,7 +59,7 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
 
   const inspection = await inspectSchema(context)
   const definitions = await inspectDefinitions(context)
-  const failures = definitions.drift.filter(({ isWarning }) => !isWarning)
+  const failures = definitions.drift.filter((drift) => !drift.isWarning && !isDisabledEnqueue(drift))
   const driftWarnings = definitions.drift
     .filter(({ isWarning }) => isWarning)
     .map((drift) => `${drift.problem}. To restore it, ${describeFix([drift], context.schema)}`)
@@ -82,11 +82,22 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
   return { ok: true, text: [`version ${meta.schemaVersion}`, ...warnings].join('. Warning: ') }
 }
 
+/** The `trigger` check reports this change, along with how to queue the missed events. */
+function isDisabledEnqueue({ changes = [] }: Drift): boolean {
+  return changes.some(({ attribute, object }) => attribute === 'firing' && object === 'events.enqueue')
+}
+
 function describeDifferences(
-  { repairable, problems }: SchemaInspection,
+  inspection: SchemaInspection,
   drift: readonly Drift[],
   schema: string,
 ): { readonly text: string; readonly help: string } {
+  // A recreated trigger usually loses its mode too, which both comparisons detect and the trigger's fix restores.
+  const { problems } = inspection
+  const repairable = inspection.repairable.filter(
+    (difference) => !drift.some(({ problem }) => problem.startsWith(`${difference},`)),
+  )
+
   const differences = [...problems, ...drift].map(({ problem }) => problem)
   differences.push(...repairable.slice(0, MAX_LISTED_DIFFERENCES))
   if (repairable.length > MAX_LISTED_DIFFERENCES) {

@@ -1,4 +1,4 @@
-import type { ChangedKey, Definitions } from '../schema/definitions.js'
+import { isInboxTable, type ChangedKey, type Definitions } from '../schema/definitions.js'
 import type { IndexDefinition, SchemaStatement } from '../schema/statements.js'
 
 /** Compares the primary keys and unique indexes that the statements create. Skips missing tables and indexes. */
@@ -25,6 +25,51 @@ export function findChangedKeys(
     const isPartitioned = installed.get(`table ${table}`) === 'partitioned'
     return isEnforced ? [] : [{ ...key, expected: expectedKey, actual, isPartitioned }]
   })
+}
+
+/** A unique key on only part of an inbox's key. It rejects valid records even if the table also has the whole key. */
+export interface NarrowKey {
+  /** The key that the table should have. */
+  readonly key: ChangedKey
+  /** The name of the narrow index, or undefined if it's the primary key. */
+  readonly index: string | undefined
+}
+
+export function findNarrowKeys(
+  statements: readonly SchemaStatement[],
+  expected: Definitions,
+  installed: Definitions,
+): readonly NarrowKey[] {
+  const inboxKeys = statements.flatMap(listKeys).filter(({ table }) => isInboxTable(table, installed))
+
+  return inboxKeys.flatMap((key) => {
+    const primaryKeyEntry = `primary key ${key.table}`
+    const indexPrefix = `index ${key.table}.`
+    const expectedKey = expected.get(primaryKeyEntry) ?? ''
+    const isPartitioned = installed.get(`table ${key.table}`) === 'partitioned'
+
+    return [...installed]
+      .filter(([entry]) => entry === primaryKeyEntry || entry.startsWith(indexPrefix))
+      .filter(([, actual]) => isNarrower(actual, expectedKey))
+      .map(([entry, actual]) => ({
+        key: { ...key, expected: expectedKey, actual, isPartitioned },
+        index: entry === primaryKeyEntry ? undefined : entry.slice(indexPrefix.length),
+      }))
+  })
+}
+
+/** Ignores a key with a condition, which might only cover rows that can't conflict. */
+function isNarrower(actual: string, expected: string): boolean {
+  const parseColumns = (key: string): readonly string[] => /^UNIQUE \((.*)\)/.exec(key)?.[1]?.split(', ') ?? []
+  const columns = parseColumns(actual)
+  const expectedColumns = parseColumns(expected)
+  if (columns.length === 0 || actual.includes(' WHERE ')) {
+    return false
+  }
+
+  // A MySQL key can cover only a column's prefix, as in `event_id(10)`.
+  const isWithinKey = columns.every((column) => expectedColumns.includes(column.replace(/\(\d+\)$/, '')))
+  return isWithinKey && expectedColumns.some((column) => !columns.includes(column))
 }
 
 function listKeys({

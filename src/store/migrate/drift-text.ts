@@ -1,12 +1,27 @@
 // Describes what a changed definition breaks and how to restore it.
 import { toRoutineName, type ChangedDefinition, type ChangedKey, type Fix } from '../schema/definitions.js'
 import type { SchemaProblem } from './altered-tables.js'
+import type { NarrowKey } from './changed-keys.js'
 
 export interface Drift extends Fix {
   /** Names the objects and the guarantee at risk. */
   readonly problem: string
   /** Whether `doctor` still passes. Such a change can be deliberate, and some outboxes work with it. */
   readonly isWarning: boolean
+  /** The definitions that the fix restores. Absent for keys and columns. */
+  readonly changes?: readonly ChangedDefinition[] | undefined
+}
+
+/** The number of routines to name if more of them have the same change. */
+export const MAX_LISTED_ROUTINES = 3
+
+/** The MySQL indexes that writes or deliveries force. Forcing an invisible index is an error. */
+const forcedIndexRisks: Readonly<Record<string, string>> = {
+  events_idempotency_key: 'writes with an idempotency key can fail',
+  queue_event: 'deliveries cannot be recorded, which repeats them and blocks later events',
+  queue_key: 'deliveries stop as soon as an event has an ordering key',
+  queue_next: 'deliveries stop',
+  queue_priority: 'deliveries stop',
 }
 
 const triggerRisks: Readonly<Record<string, string>> = {
@@ -15,6 +30,8 @@ const triggerRisks: Readonly<Record<string, string>> = {
   audit: "an operator's action can change a replica",
   debezium_feed: 'Debezium can publish to a topic that is not configured',
 }
+
+const PARTITIONED = ' (the table is partitioned, so first replace it with an unpartitioned table)'
 
 export function describeChangedKey({ table, name, isPrimary, expected, actual, isPartitioned }: ChangedKey): string {
   const subject = isPrimary ? `the primary key of table ${table}` : `index ${name}`
@@ -27,23 +44,34 @@ export function describeChangedKey({ table, name, isPrimary, expected, actual, i
     risk = 'writes can fail, and a repeated write can store its event twice'
   }
 
-  const obstacle = isPartitioned ? ' (the table is partitioned, so first replace it with an unpartitioned table)' : ''
-  return `${subject} ${difference}, so ${risk}${obstacle}`
+  return `${subject} ${difference}, so ${risk}${isPartitioned ? PARTITIONED : ''}`
+}
+
+export function describeNarrowKey({ key: { table, actual, expected, isPartitioned }, index }: NarrowKey): string {
+  const subject = index === undefined ? 'the primary key' : `index ${JSON.stringify(index)}`
+  const obstacle = isPartitioned && index === undefined ? PARTITIONED : ''
+  return `${subject} of table ${table} is ${actual}, which is only part of ${expected}, so a consumer can mistake an event for a duplicate and skip it${obstacle}`
 }
 
 /** Describes changes to the same attribute together, since a script usually changes every table or routine. */
 export function describeChanges(changes: readonly [ChangedDefinition, ...ChangedDefinition[]]): Omit<Drift, keyof Fix> {
   const [{ attribute, object, actual }] = changes
-  const list = (noun: string, toName: (name: string) => string): string =>
-    `${noun}${changes.length === 1 ? '' : 's'} ${changes.map((change) => toName(change.object)).join(', ')}`
-  const routines = list('routine', toRoutineName)
-  const [table = '', trigger = ''] = object.split('.')
+  const objects = changes.map((change) => change.object)
+  const routines = formatList('routine', objects.map(toRoutineName), MAX_LISTED_ROUTINES)
+  const [table = '', name = ''] = object.split('.')
 
   switch (attribute) {
     case 'trigger':
-      return { problem: `trigger ${trigger} differs from this release, so ${triggerRisks[table]}`, isWarning: false }
-    case 'firing':
-      return { problem: `trigger ${trigger} is disabled, so ${triggerRisks[table]}`, isWarning: false }
+      return { problem: `trigger ${name} differs from this release, so ${triggerRisks[table]}`, isWarning: false }
+    case 'firing': {
+      const risk =
+        name === 'enqueue'
+          ? 'new events are stored but not delivered. After the fix, run outbox doctor to find the missed events'
+          : triggerRisks[table]
+      return { problem: `trigger ${name} is disabled, so ${risk}`, isWarning: false }
+    }
+    case 'visibility':
+      return describeInvisibleIndex(name, actual)
     case 'body':
       return {
         problem:
@@ -77,10 +105,27 @@ export function describeChanges(changes: readonly [ChangedDefinition, ...Changed
       }
     case 'row security':
       return {
-        problem: `row-level security is enabled on ${list('table', (name) => name)}, so writes and deliveries can stop and operators can miss events unless your policies allow every row`,
+        problem: `row-level security is enabled on ${formatList('table', objects)}, so writes and deliveries can stop and operators can miss events unless your policies allow every row`,
         isWarning: true,
       }
   }
+}
+
+function describeInvisibleIndex(name: string, visibility: string): Omit<Drift, keyof Fix> {
+  const risk = forcedIndexRisks[name] ?? 'statements that use it can fail or be slow'
+
+  if (visibility === 'invisible but used') {
+    return {
+      problem: `index ${name} is invisible, so if use_invisible_indexes is turned off, ${risk}`,
+      isWarning: true,
+    }
+  }
+  return { problem: `index ${name} is invisible, so ${risk}`, isWarning: !(name in forcedIndexRisks) }
+}
+
+function formatList(noun: string, names: readonly string[], maxListed = Infinity): string {
+  const more = names.length > maxListed ? ` and ${names.length - maxListed} more` : ''
+  return `${noun}${names.length === 1 ? '' : 's'} ${names.slice(0, maxListed).join(', ')}${more}`
 }
 
 /** Converts drift for a migration's report, whose `cure` contains only SQL. */

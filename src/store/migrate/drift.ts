@@ -2,11 +2,19 @@
 import { deadlineAfter, earlierDeadline } from '../../core/model/deadline.js'
 import { OutboxError } from '../../core/model/errors.js'
 import { readExpectedDefinitions } from '../schema-files.js'
-import { parseDefinitionKey, toRoutineName, type ChangedDefinition, type Definitions } from '../schema/definitions.js'
+import {
+  isInboxTable,
+  parseDefinitionKey,
+  toRoutineName,
+  type ChangedDefinition,
+  type ChangedKey,
+  type Definitions,
+  type Fix,
+} from '../schema/definitions.js'
 import type { SchemaStatement } from '../schema/statements.js'
 import type { SchemaProblem } from './altered-tables.js'
-import { findChangedKeys } from './changed-keys.js'
-import { describeChangedKey, describeChanges, toSchemaProblem, type Drift } from './drift-text.js'
+import { findChangedKeys, findNarrowKeys } from './changed-keys.js'
+import { describeChangedKey, describeChanges, describeNarrowKey, toSchemaProblem, type Drift } from './drift-text.js'
 import type { MigrationTarget } from './installed-schema.js'
 
 export interface DefinitionComparison {
@@ -47,7 +55,7 @@ const isOutboxCode = (key: string): boolean => /^(body|trigger) (?!inbox)/.test(
 const MAX_WAIT_MS = 20_000
 
 /** Prevents a lock from using up the time that the rest of the command or deployment needs. */
-function withTimeLimit(target: MigrationTarget): MigrationTarget {
+export function withTimeLimit(target: MigrationTarget): MigrationTarget {
   const { clock, deadline } = target.context
   const limit = deadlineAfter(clock, Math.min(MAX_WAIT_MS, deadline.remainingMs() / 2))
   return { ...target, context: { ...target.context, deadline: earlierDeadline(deadline, limit) } }
@@ -81,12 +89,16 @@ export async function repairDrift(target: MigrationTarget, inbox: readonly Schem
   }
 }
 
+/** Returns whether the migration restores this change on an engine that has `planRoutineRepairs`. */
+export const isRoutineSetting = ({ attribute }: ChangedDefinition): boolean =>
+  attribute === 'security' || attribute === 'search path'
+
 async function repairRoutines(
   { context, engine: { migration } }: MigrationTarget,
   changes: readonly ChangedDefinition[],
 ): Promise<{ readonly repaired: readonly ChangedDefinition[]; readonly failure?: string | undefined }> {
   const { planRoutineRepairs } = migration
-  const repairable = changes.filter(({ attribute }) => attribute === 'security' || attribute === 'search path')
+  const repairable = changes.filter(isRoutineSetting)
   if (planRoutineRepairs === undefined || repairable.length === 0) {
     return { repaired: [] }
   }
@@ -128,6 +140,16 @@ function findChanges(expected: Definitions, installed: Definitions): readonly Ch
       return []
     }
 
+    const inboxTable = /^(?:TABLE )?(inbox|inbox_events)(?:\.|$)/.exec(object)?.[1]
+    if (inboxTable !== undefined && !isInboxTable(inboxTable, installed)) {
+      return []
+    }
+
+    // The fix for an edited trigger also enables it.
+    if (attribute === 'firing' && installed.get(`trigger ${object}`) !== expected.get(`trigger ${object}`)) {
+      return []
+    }
+
     // A routine that inherits its caller's search path finds the same objects if it names the schema itself.
     if (attribute === 'search path' && actual === 'outbox') {
       return []
@@ -147,10 +169,17 @@ function describeDrift(
 
   const describeGroup = (group: readonly [ChangedDefinition, ...ChangedDefinition[]]): Drift => {
     const fixes = group.map((change) => engine.migration.restoreDefinition(context.schema, change, statements))
-    return { ...fixes[0], ...describeChanges(group), statements: [...new Set(fixes.flatMap((fix) => fix.statements))] }
+    return {
+      ...fixes[0],
+      ...describeChanges(group),
+      statements: [...new Set(fixes.flatMap((fix) => fix.statements))],
+      changes: group,
+    }
   }
   return [...describeKeys(target, inbox, installed), ...groupChanges(changes).map(describeGroup)]
 }
+
+const INBOX_KEY_PRECAUTION = 'stop the consumers and note any duplicate inbox records, which the fix deletes'
 
 function describeKeys(
   { context, engine, statements }: MigrationTarget,
@@ -160,27 +189,37 @@ function describeKeys(
   const expected = readExpectedDefinitions(engine.name)
   // `findAlteredTables` reports the target's missing primary keys.
   const targetKeys = findChangedKeys(statements, expected, installed).filter(({ actual }) => actual !== undefined)
-  // An unrelated table can be named `inbox`.
-  const inboxKeys = findChangedKeys(inbox, expected, installed).filter(({ table }) => installed.has(`inbox ${table}`))
+  const inboxKeys = findChangedKeys(inbox, expected, installed).filter(({ table }) => isInboxTable(table, installed))
+  const changedKeys = [...targetKeys, ...inboxKeys]
 
-  return [...targetKeys, ...inboxKeys].map((key) => ({
-    problem: describeChangedKey(key),
-    isWarning: false,
-    statements: engine.migration.restoreKey(context.schema, key, installed),
-    precaution: key.table.startsWith('inbox')
-      ? 'stop the consumers and note any duplicate inbox records, which the fix deletes'
-      : undefined,
-  }))
+  // A narrow primary key is already among the changed keys, unless another index has the whole key.
+  const narrowKeys = findNarrowKeys([...statements, ...inbox], expected, installed).filter(
+    ({ key, index }) => index !== undefined || !changedKeys.some(({ table }) => table === key.table),
+  )
+
+  const restoreKey = (key: ChangedKey): Fix => {
+    const fix = engine.migration.restoreKey(context.schema, key, installed)
+    return key.table.startsWith('inbox') ? { ...fix, precaution: INBOX_KEY_PRECAUTION } : fix
+  }
+  return [
+    ...changedKeys.map((key) => ({ problem: describeChangedKey(key), isWarning: false, ...restoreKey(key) })),
+    // A single consumer can work with a narrow key.
+    ...narrowKeys.map(({ key, index }) => ({
+      problem: describeNarrowKey({ key, index }),
+      isWarning: true,
+      ...(index === undefined ? restoreKey(key) : engine.migration.dropIndex(context.schema, key.table, index)),
+    })),
+  ]
 }
 
-/** Groups changes by attribute, except for triggers and sequences, which each protect something different. */
+/** Groups changes by attribute, except for triggers, sequences and indexes, which each protect something different. */
 function groupChanges(
   changes: readonly ChangedDefinition[],
 ): readonly (readonly [ChangedDefinition, ...ChangedDefinition[]])[] {
   const groups = new Map<string, [ChangedDefinition, ...ChangedDefinition[]]>()
   for (const change of changes) {
     const { attribute, object } = change
-    const key = ['trigger', 'firing', 'cache'].includes(attribute) ? `${attribute} ${object}` : attribute
+    const key = ['trigger', 'firing', 'cache', 'visibility'].includes(attribute) ? `${attribute} ${object}` : attribute
     groups.set(key, [...(groups.get(key) ?? []), change] as [ChangedDefinition, ...ChangedDefinition[]])
   }
   return [...groups.values()]

@@ -2,12 +2,13 @@ import { SqlError } from '../../core/model/errors.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
 import { detectEngineName } from '../shared/engine-name.js'
 import { engines, resolveEngine } from '../engine.js'
-import { allFiles, readSchemaDefinition } from '../schema-files.js'
+import { allFiles, readInboxMigrations, readSchemaDefinition } from '../schema-files.js'
+import { findAlteredInbox } from './altered-inbox.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
 import { findMissingRoutines } from './converge.js'
-import { compareDefinitions, type DefinitionComparison } from './drift.js'
+import { MAX_LISTED_ROUTINES, type Drift } from './drift-text.js'
+import { compareDefinitions, isRoutineSetting, withTimeLimit, type DefinitionComparison } from './drift.js'
 import {
-  describeInbox,
   describeWrongGrants,
   findMissingState,
   buildMigrationTarget,
@@ -61,7 +62,21 @@ export async function inspectSchema(context: MigrationContext): Promise<SchemaIn
 export async function inspectDefinitions(context: MigrationContext): Promise<DefinitionComparison> {
   const engine = await resolveEngine(context.database, context)
   const target = buildMigrationTarget(context, engine, allFiles(readSchemaDefinition(engine.name)))
-  return compareDefinitions(target, describeInbox(engine))
+  const inbox = buildMigrationTarget(context, engine, readInboxMigrations(engine.name))
+
+  const comparison = await compareDefinitions(target, inbox.statements)
+  const alteredInbox = await findAlteredInbox(withTimeLimit(inbox), comparison.installed)
+
+  const canRepairRoutines = engine.migration.planRoutineRepairs !== undefined
+  const drift = canRepairRoutines ? comparison.drift.map(preferMigration) : comparison.drift
+  return { ...comparison, drift: [...drift, ...alteredInbox] }
+}
+
+/** Replaces the statements for many routines with the migration, which runs them and prints any that fail. */
+function preferMigration(drift: Drift): Drift {
+  const { changes = [] } = drift
+  const isSweep = changes.length > MAX_LISTED_ROUTINES && changes.every(isRoutineSetting)
+  return isSweep ? { ...drift, statements: [], needsMigration: true } : drift
 }
 
 /** Returns whether a newer schema is missing this release's routines. Running this release's migration adds them. */

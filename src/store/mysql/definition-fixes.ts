@@ -10,6 +10,9 @@ export const restoreDefinition: MigrationEngine['restoreDefinition'] = (schema, 
   if (attribute === 'security') {
     return { statements: [SHORT_LOCK_WAIT, `ALTER ${routine} SQL SECURITY ${expected}`] }
   }
+  if (attribute === 'visibility') {
+    return { statements: [SHORT_LOCK_WAIT, `ALTER TABLE ${outbox}.${object.replace('.', ' ALTER INDEX ')} VISIBLE`] }
+  }
 
   // MySQL can't replace a trigger or routine atomically. Without its trigger, an event would be stored but not queued.
   const drop = attribute === 'trigger' ? `DROP TRIGGER ${object.replace(/^\w+/, outbox)}` : `DROP ${routine}`
@@ -19,6 +22,11 @@ export const restoreDefinition: MigrationEngine['restoreDefinition'] = (schema, 
     needsMigration: true,
   }
 }
+
+/** An online `ALTER TABLE` replays concurrent writes, including those that were rejected as duplicates. */
+const DUPLICATE_PRECAUTION =
+  'check the table for duplicates (if it has none and the fix fails with error 1062, a retried write caused the error, ' +
+  'so stop the services and relays and run the fix again)'
 
 /** A single statement replaces the key, so the table always has one. */
 export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed) => {
@@ -32,7 +40,7 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
   // An AUTO_INCREMENT column that a tool added as the primary key must stay indexed.
   const counter = installed.get(`counter ${table}`)
   const shouldIndexCounter = isPrimary && counter !== undefined && !columns.split(', ').includes(counter)
-  const indexCounter = shouldIndexCounter ? `, ADD KEY (\`${counter.replaceAll('`', '``')}\`)` : ''
+  const indexCounter = shouldIndexCounter ? `, ADD KEY (${quoteName(counter)})` : ''
 
   // Without the key, a self-join would compare every pair of a consumer's records.
   const rankedRecords = `SELECT ${columns}, handled_at, RANK() OVER (PARTITION BY ${columns} ORDER BY handled_at DESC) AS place FROM ${qualifiedTable}`
@@ -40,9 +48,16 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
   const deleteDuplicates = `DELETE ${qualifiedTable} FROM (${rankedRecords}) ranked STRAIGHT_JOIN ${qualifiedTable} USING (${columns}, handled_at) WHERE ranked.place > 1`
   // With outdated statistics, the DELETE scans the table once for each duplicate.
   const analyze = `ANALYZE TABLE ${qualifiedTable}`
-  return [
+  const statements = [
     SHORT_LOCK_WAIT,
     ...(table.startsWith('inbox') ? [analyze, deleteDuplicates] : []),
     `ALTER TABLE ${qualifiedTable} ${replace} ${definition}${indexCounter}, LOCK=NONE`,
   ]
+  return { statements, precaution: DUPLICATE_PRECAUTION }
 }
+
+export const dropIndex: MigrationEngine['dropIndex'] = (schema, table, name) => ({
+  statements: [SHORT_LOCK_WAIT, `ALTER TABLE ${quotedSchema(schema)}.${table} DROP KEY ${quoteName(name)}, LOCK=NONE`],
+})
+
+const quoteName = (name: string): string => `\`${name.replaceAll('`', '``')}\``

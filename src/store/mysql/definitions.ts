@@ -13,6 +13,12 @@ const keyColumns = `JSON_OBJECT(
     'nonUnique', MAX(i.non_unique),
     'columns', JSON_ARRAYAGG(COALESCE(CONCAT(LOWER(i.column_name), COALESCE(CONCAT('(', i.sub_part, ')'), '')), 'an expression')))`
 
+/** Checks both settings because the relay's sessions can have either value. */
+const visibility = `CASE
+    WHEN i.is_visible = 'YES' THEN 'visible'
+    WHEN CONCAT(@@optimizer_switch, @@GLOBAL.optimizer_switch) LIKE '%use_invisible_indexes=on%' THEN 'invisible but used'
+    ELSE 'invisible' END`
+
 const buildDefinitionsSql = (names: string): string => `
   ${select("'table'", ['t.table_name'], "IF(t.create_options LIKE '%partitioned%', 'partitioned', '')")}
   FROM information_schema.tables t
@@ -20,7 +26,9 @@ const buildDefinitionsSql = (names: string): string => `
   UNION ALL
   ${select("'inbox'", ['c.table_name'], "''")}
   FROM information_schema.columns c
-  WHERE c.table_schema = :schema AND c.table_name IN (${names}) AND c.column_name = 'replay_id'
+  WHERE c.table_schema = :schema AND c.table_name IN (${names}) AND c.column_name IN ('event_id', 'replay_id')
+  GROUP BY c.table_name
+  HAVING COUNT(*) = 2
   UNION ALL
   ${select("'counter'", ['c.table_name'], 'c.column_name')}
   FROM information_schema.columns c
@@ -30,6 +38,10 @@ const buildDefinitionsSql = (names: string): string => `
   FROM information_schema.statistics i
   WHERE i.table_schema = :schema AND i.table_name IN (${names})
   GROUP BY i.table_name, i.index_name
+  UNION ALL
+  ${select("'visibility'", ['i.table_name', "'.'", 'i.index_name'], visibility)}
+  FROM information_schema.statistics i
+  WHERE i.table_schema = :schema AND i.table_name IN (${names}) AND i.seq_in_index = 1 AND i.index_name <> 'PRIMARY'
   UNION ALL
   ${select("CONCAT('trigger ', g.action_timing, ' ', g.event_manipulation)", ['g.event_object_table', "'.'", 'g.trigger_name'], 'g.action_statement')}
   FROM information_schema.triggers g

@@ -7,7 +7,7 @@ import { text } from '../shared/row.js'
 import { backfillIdempotencyLocks } from './backfill.js'
 import { describe, readCatalog, readHiddenObjects, tables } from './catalog.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
-import { restoreDefinition, restoreKey } from './definition-fixes.js'
+import { dropIndex, restoreDefinition, restoreKey } from './definition-fixes.js'
 import { readDefinitions } from './definitions.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'
@@ -49,6 +49,7 @@ export const migration: MigrationEngine = {
   readDefinitions,
   restoreDefinition,
   restoreKey,
+  dropIndex,
   readHiddenObjects,
   indexStatements,
   requiredState,

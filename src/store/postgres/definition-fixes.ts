@@ -2,6 +2,7 @@ import { toRoutineName, type ChangedDefinition, type Fix } from '../schema/defin
 import type { MigrationEngine } from '../schema/port.js'
 import type { IndexDefinition } from '../schema/statements.js'
 import { becomeOwner } from './migration-session.js'
+import { buildSearchPathFix } from './search-path.js'
 import { quotedIdentifier, quotedSchema } from './sql-name.js'
 
 export const restoreDefinition: MigrationEngine['restoreDefinition'] = (schema, change, statements): Fix => {
@@ -27,7 +28,7 @@ export const restoreDefinition: MigrationEngine['restoreDefinition'] = (schema, 
     }
     case 'security':
     case 'search path':
-      return { statements: [alterFunction(outbox, change)] }
+      return { statements: [alterFunction(schema, change)] }
     case 'cache':
       return atomically([`ALTER SEQUENCE ${outbox}.${object} CACHE ${expected}`])
     case 'persistence':
@@ -37,21 +38,25 @@ export const restoreDefinition: MigrationEngine['restoreDefinition'] = (schema, 
       }
     case 'row security':
       return atomically([`ALTER TABLE ${outbox}.${object} DISABLE ROW LEVEL SECURITY`])
+    case 'visibility':
+      // Only MySQL has invisible indexes.
+      return { statements: [] }
   }
 }
 
 /** `ALTER FUNCTION` doesn't lock any table, and it keeps the function's other settings. */
 export const planRoutineRepairs: NonNullable<MigrationEngine['planRoutineRepairs']> = (schema, changes) => [
   becomeOwner,
-  ...changes.map((change) => alterFunction(quotedSchema(schema), change)),
+  ...changes.map((change) => alterFunction(schema, change)),
 ]
 
-function alterFunction(outbox: string, { attribute, object, expected }: ChangedDefinition): string {
+function alterFunction(schema: string, { attribute, object, expected, actual }: ChangedDefinition): string {
+  const outbox = quotedSchema(schema)
   const alter = `ALTER FUNCTION ${outbox}.${object.replaceAll('outbox.', `${outbox}.`)}`
   if (attribute === 'security') {
     return `${alter} SECURITY ${expected}`
   }
-  return expected === 'inherited' ? `${alter} RESET search_path` : `${alter} SET search_path = ${outbox}, pg_temp`
+  return `${alter} ${buildSearchPathFix(actual, schema, expected === 'inherited')}`
 }
 
 /** Builds the new index next to the old one so that the table always has a key, and writers only wait for the swap. */
@@ -64,13 +69,22 @@ export const restoreKey: MigrationEngine['restoreKey'] = (schema, key, installed
     ? swapPrimaryKey(`${outbox}.${table}`, newIndex, installed.get(`primary key name ${table}`))
     : swapIndex(outbox, newIndex, key)
   const deleteDuplicates = `DELETE FROM ${outbox}.${table} earlier USING ${outbox}.${table} later WHERE ${buildDuplicateCondition(key)}`
-  return [
+  const statements = [
     ...(table.startsWith('inbox') ? [deleteDuplicates] : []),
     // A failed attempt leaves an invalid index behind.
     `DROP INDEX CONCURRENTLY IF EXISTS ${outbox}.${newIndex}`,
     `CREATE UNIQUE INDEX CONCURRENTLY ${newIndex} ON ${outbox}.${table} ${definition}`,
     ...atomically(swap).statements,
   ]
+  return { statements }
+}
+
+export const dropIndex: MigrationEngine['dropIndex'] = (schema, table, name) =>
+  atomically(buildDropIndex(quotedSchema(schema), table, quotedIdentifier(name)))
+
+/** A unique index can belong to a constraint. */
+function buildDropIndex(outbox: string, table: string, name: string): readonly string[] {
+  return [`ALTER TABLE ${outbox}.${table} DROP CONSTRAINT IF EXISTS ${name}`, `DROP INDEX IF EXISTS ${outbox}.${name}`]
 }
 
 /** Returns the condition that matches an inbox record `earlier` if `later` is a newer record with the same key. */
@@ -91,8 +105,7 @@ function swapIndex(outbox: string, newIndex: string, { table, name }: IndexDefin
   return [
     // By default, psql continues after a failed build.
     `ASSERT (SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('${outbox}.${newIndex}'))`,
-    `ALTER TABLE ${outbox}.${table} DROP CONSTRAINT IF EXISTS ${name}`,
-    `DROP INDEX IF EXISTS ${outbox}.${name}`,
+    ...buildDropIndex(outbox, table, name),
     `ALTER INDEX ${outbox}.${newIndex} RENAME TO ${name}`,
   ]
 }
@@ -102,5 +115,12 @@ function swapIndex(outbox: string, newIndex: string, { table, name }: IndexDefin
  * quickly.
  */
 function atomically(statements: readonly string[]): Fix {
-  return { statements: [`DO $fix$ BEGIN SET LOCAL lock_timeout = '2s'; ${statements.join('; ')}; END $fix$`] }
+  const block = `BEGIN SET LOCAL lock_timeout = '2s'; ${statements.join('; ')}; END`
+
+  // The name of a user's index must not end the block.
+  let tag = 'fix'
+  while (block.includes(`$${tag}$`)) {
+    tag += '_'
+  }
+  return { statements: [`DO $${tag}$ ${block} $${tag}$`] }
 }

@@ -2,7 +2,7 @@ import { describeKey, hashCode, type Key } from '../schema/definitions.js'
 import { listObjectNames } from '../schema/plan.js'
 import type { MigrationEngine } from '../schema/port.js'
 import { boolean, single, text } from '../shared/row.js'
-import { quotedSchema } from './sql-name.js'
+import { classifySearchPath } from './search-path.js'
 
 /**
  * The server formats definitions according to the session's settings, so `settings` overrides them until the statement's
@@ -89,7 +89,9 @@ const definitionsSql = `
   UNION ALL
   SELECT 'inbox', r.name, ''
   FROM relations r
-  JOIN pg_attribute a ON a.attrelid = r.oid AND a.attname = 'replay_id'
+  JOIN pg_attribute a ON a.attrelid = r.oid AND a.attname IN ('event_id', 'replay_id')
+  GROUP BY r.name
+  HAVING count(*) = 2
   UNION ALL
   SELECT 'table', r.name, CASE WHEN r.relkind = 'p' THEN 'partitioned' ELSE '' END
   FROM relations r
@@ -156,20 +158,6 @@ function describeIndex({ isUnique, columns, condition, isDeferrable, areNullsEqu
   }
 
   return describeKey({ isUnique, columns, clauses: clauses.join(' ') })
-}
-
-function classifySearchPath(setting: string, schema: string): string {
-  if (setting === '') {
-    return 'inherited'
-  }
-
-  // PostgreSQL searches pg_catalog first by default, so listing it first changes nothing.
-  const first = setting
-    .slice('search_path='.length)
-    .split(',')
-    .map((name) => name.trim())
-    .find((name) => name !== 'pg_catalog' && name !== '"pg_catalog"')
-  return first === schema || first === quotedSchema(schema) ? 'outbox' : 'other'
 }
 
 export const hasRowSecurity: NonNullable<MigrationEngine['hasRowSecurity']> = async (executor, table, options) => {

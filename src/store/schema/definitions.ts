@@ -8,15 +8,16 @@ import type { IndexDefinition } from './statements.js'
  * | Key | Value |
  * | --- | --- |
  * | `table <name>` | `partitioned`, or else empty |
- * | `inbox <table>` | Empty. It exists if the table has the inbox's `replay_id` column. |
+ * | `inbox <table>` | Empty. It exists if the table has the inbox's `event_id` and `replay_id` columns. |
  * | `counter <table>` | The name of a MySQL table's `AUTO_INCREMENT` column |
  * | `primary key <table>`, `index <table>.<name>` | See `describeKey`. |
+ * | `visibility <table>.<name>` | Whether a MySQL index is `visible`, `invisible` or `invisible but used` |
  * | `primary key name <table>` | The name of the constraint |
  * | `trigger <table>.<name>` | On PostgreSQL, the statement that creates it. On MySQL, its event and a hash of its body. |
  * | `firing <table>.<name>` | Whether a PostgreSQL trigger is `enabled` or `disabled` |
  * | `body <routine>` | See `hashCode`. It's missing if the user can't read the routine. |
  * | `security <routine>` | `DEFINER` or `INVOKER` |
- * | `search path <routine>` | `outbox` if it starts with the schema, `inherited` if it isn't set, or else `other` |
+ * | `search path <routine>` | `outbox` if it starts with the schema, `inherited` if it isn't set, or else the setting |
  * | `cache <sequence>` | The number of values that a session reserves |
  * | `persistence <TABLE or SEQUENCE> <name>` | `logged` or `unlogged` |
  * | `row security <table>` | `enabled` or `disabled` |
@@ -37,6 +38,7 @@ export interface ChangedDefinition {
     | 'cache'
     | 'persistence'
     | 'row security'
+    | 'visibility'
   readonly object: string
   readonly expected: string
   readonly actual: string
@@ -56,7 +58,7 @@ export interface Fix {
   readonly statements: readonly string[]
   /** What to do first, if the statements aren't safe while the outbox is in use. */
   readonly precaution?: string | undefined
-  /** Set if the statements only drop an object, which the migration must then recreate. */
+  /** Set if the migration must run after any statements, for example to recreate an object that they drop. */
   readonly needsMigration?: boolean | undefined
 }
 
@@ -66,6 +68,10 @@ export function parseDefinitionKey(key: string): { readonly attribute: string; r
     /^(primary key name|primary key|search path|row security|\w+) (.*)$/s.exec(key) ?? []
   return { attribute, object }
 }
+
+/** Returns whether a table is an inbox. An unrelated table can have the same name. */
+export const isInboxTable = (table: string, installed: Definitions): boolean =>
+  table.startsWith('inbox') && installed.has(`inbox ${table}`)
 
 /** Returns a routine's name without its kind or parameter types. */
 export const toRoutineName = (routine: string): string => routine.replaceAll(/^(FUNCTION|PROCEDURE) |\(.*/g, '')
