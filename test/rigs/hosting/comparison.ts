@@ -52,7 +52,8 @@ export function validateAgainstRelease(
 
 /** Masks the hashes of the handlers, and of the nested templates that contain them. */
 function maskCodeHashes({ templates }: Synthesis): unknown {
-  return JSON.parse(JSON.stringify(templates).replaceAll(/[\da-f]{64}/g, 'HASH'))
+  // A pipeline refers to an asset as `<hash>:<account>-<region>-<short hash>`.
+  return JSON.parse(JSON.stringify(templates).replaceAll(/[\da-f]{64}(?:(:[\w-]+-)[\da-f]{8})?/g, 'HASH$1'))
 }
 
 /** Returns the location of each value that differs. A list counts as one value. */
