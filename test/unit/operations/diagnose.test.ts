@@ -400,6 +400,11 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
     /give the relay more CPU/,
   ],
   [
+    'waiting before it suggests more relays if the backlog will clear in 30 seconds',
+    { loads: buildLoads({}), traffic: traffic(0, 8000) },
+    /: wait for the backlog to clear.* If the backlog returns, run more relays/,
+  ],
+  [
     'more relays if requests are slow but below the concurrency limit',
     { loads: buildLoads({ requestMs: 2000 }) },
     /run more relays/,
