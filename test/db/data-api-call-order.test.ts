@@ -119,6 +119,24 @@ describe('while a retry is pending', () => {
     expect(await readRows()).toEqual([1, 2, 3])
   })
 
+  it.for(['ROLLBACK TO SAVEPOINT s', '/* trace */ rollback to s'])(
+    "a savepoint's rollback ends the retries and the statements that depend on them: %s",
+    async (sql) => {
+      await execute('SAVEPOINT s')
+      const first = await throttleInsert('before the retry')
+      const savepointWork = Promise.allSettled([first.finish().then(() => execute(buildInsert(2)))])
+
+      const rolledBack = execute(sql)
+      endWaits()
+      await rolledBack
+      await execute(buildInsert(3))
+      await commit()
+
+      expect(await savepointWork).toMatchObject([{ status: 'rejected', reason: THROTTLED }])
+      expect(await readRows()).toEqual([3])
+    },
+  )
+
   const endSessionSql = inboxStores[engine].endStatements('terminate')[0]!
 
   it.for([
@@ -165,6 +183,17 @@ describe('if a later call was sent before the throttling error arrived', () => {
       expect(listRequests().filter((request) => request === buildInsert(1))).toHaveLength(1)
     },
   )
+
+  it('the caller can roll back as soon as the statement fails', async () => {
+    const first = await throttleInsert('before the response')
+    const second = execute(engine === 'mysql' ? 'DO SLEEP(0.3)' : 'DO $$ BEGIN PERFORM pg_sleep(0.3); END $$')
+    await expect.poll(listRequests).toHaveLength(2)
+
+    await expect(Promise.all([first.finish(), second])).rejects.toMatchObject(THROTTLED)
+    await rollBack()
+
+    expect(api.dataApi.openTransactions()).toEqual([])
+  })
 
   it('a rollback is still retried', async () => {
     endWaits()

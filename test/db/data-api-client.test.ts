@@ -166,3 +166,29 @@ it('the client adds no retries to those of createDataApiDatabase', async () => {
 
   expect(send).toHaveBeenCalledTimes(2)
 })
+
+it('a call is retried if its credentials are throttled', async () => {
+  const credentials = vi
+    .fn(() => Promise.resolve(api.clientConfig.credentials))
+    .mockRejectedValueOnce(Object.assign(new Error('Rate exceeded'), { name: 'Throttling' }))
+  const newClient = createRdsDataClient({ ...api.clientConfig, credentials })
+  onTestFinished(() => newClient.destroy())
+
+  await newClient.send(new ExecuteStatementCommand({ ...target, sql: INSERT }))
+
+  expect(await countRows()).toBe(1)
+})
+
+it.for([Buffer.from([1, 2, 3]), Uint8Array.of(1, 2, 3)])(
+  'a retry of createDataApiDatabase sends the first bytes of %o',
+  async (bytes) => {
+    vi.mocked(systemClock).sleep.mockRestore()
+    const database = createDataApiDatabase({ ...target, client })
+    api.inject({ match: ':bytes', fault: { kind: 'reset', meanwhile: () => Promise.resolve(bytes.fill(0)) } })
+
+    await database.execute({ sql: 'SELECT length(:bytes) AS n', parameters: { bytes }, repeatable: true })
+
+    expect(bytes[0]).toBe(0)
+    expect(api.requests.at(-1)?.body['parameters']).toEqual([{ name: 'bytes', value: { blobValue: 'AQID' } }])
+  },
+)

@@ -1,5 +1,8 @@
 // Keeps a Data API transaction's calls in order while one of them is retried. Otherwise, a statement could run after
 // the rollback to its savepoint, and be committed.
+import type { Call } from '../../db/data-api/middleware.js'
+import { undoesChanges } from '../../db/data-api/statement-kind.js'
+import { systemClock } from '../../db/shared/system-clock.js'
 
 /** The inbox sends one of these statements when it abandons a handler. */
 const ENDS_SESSION = /^(SELECT pg_terminate_backend\(pg_backend_pid\(\)\)|KILL CONNECTION_ID\(\))$/
@@ -8,70 +11,81 @@ const ENDS_SESSION = /^(SELECT pg_terminate_backend\(pg_backend_pid\(\)\)|KILL C
 export const rollsBack = (commandName: string | undefined, sql = ''): boolean =>
   commandName === 'RollbackTransactionCommand' || ENDS_SESSION.test(sql)
 
-export interface Turn {
-  /** Set this before waiting to retry. The transaction's later calls then wait until this call has finished. */
-  holdsLaterCalls: boolean
-  /** Whether a later call was sent, in which case this call must not be retried. */
-  isOvertaken: boolean
-}
+/** A call's place among the calls in progress in its transaction. */
+export class Turn {
+  /** Resolves when the call can be sent. */
+  readonly ready: Promise<unknown>
+  readonly #finished: Promise<void>
+  readonly #isRollback: boolean
+  #resolveFinished!: () => void
+  #holdsLaterCalls: boolean
+  /** Set if the call must not be retried. Resolves when the call that overtook it is no longer running. */
+  #overtaken: Promise<void> | undefined
 
-interface CallInProgress extends Turn {
-  readonly isRollback: boolean
-  readonly finished: Promise<void>
+  constructor(earlierTurns: readonly Turn[], isRollback: boolean, sql: string) {
+    const holders = isRollback ? [] : earlierTurns.filter((turn) => turn.#holdsLaterCalls)
+    this.ready = Promise.all(holders.map((turn) => turn.#finished))
+    this.#finished = new Promise((resolve) => (this.#resolveFinished = resolve))
+    this.#isRollback = isRollback
+    this.#holdsLaterCalls = holders.length > 0
+
+    // A rollback also undoes later statements, so only another rollback stops its retries.
+    for (const turn of earlierTurns.filter((earlier) => isRollback || !earlier.#isRollback)) {
+      if (holders.length === 0) {
+        turn.#overtaken = this.#finished
+      } else if (undoesChanges(sql)) {
+        // If the retry succeeded, its caller could send the savepoint's next statement after this one.
+        turn.#overtaken ??= Promise.resolve()
+      }
+    }
+  }
+
+  /** Holds back the transaction's later calls, waits, and returns whether the call can still be retried. */
+  async waitToRetry(waitMs: number): Promise<boolean> {
+    if (this.#overtaken === undefined) {
+      this.#holdsLaterCalls = true
+      await systemClock.sleep(waitMs)
+    }
+    if (this.#overtaken === undefined) {
+      return true
+    }
+
+    // The caller will probably roll back, which the Data API rejects while a statement is running.
+    await this.#overtaken
+    return false
+  }
+
+  finish(): void {
+    this.#resolveFinished()
+  }
 }
 
 /** Tracks the calls of one client. */
 export class CallOrder {
   /** Each transaction's calls in progress, oldest first. */
-  readonly #callsByTransaction = new Map<string, Set<CallInProgress>>()
+  readonly #turnsByTransaction = new Map<string, Set<Turn>>()
 
-  /** Calls `send` immediately, unless an earlier call is being retried. A rollback never waits. */
   async run<Result>(
-    { transactionId, isRollback }: { readonly transactionId: string | undefined; readonly isRollback: boolean },
+    commandName: string | undefined,
+    { transactionId, sql = '' }: Call['input'],
     send: (turn: Turn) => Promise<Result>,
   ): Promise<Result> {
     if (!transactionId) {
-      return send({ holdsLaterCalls: false, isOvertaken: false })
+      return send(new Turn([], false, sql))
     }
 
-    const calls = this.#callsByTransaction.get(transactionId) ?? new Set()
-    const holders = isRollback ? [] : [...calls].filter(({ holdsLaterCalls }) => holdsLaterCalls)
-    const mustWait = holders.length > 0
-    if (!mustWait) {
-      overtake(calls, isRollback)
-    }
-
-    let finish!: () => void
-    const finished = new Promise<void>((resolve) => (finish = resolve))
-    const call: CallInProgress = { holdsLaterCalls: mustWait, isOvertaken: false, isRollback, finished }
-    this.#callsByTransaction.set(transactionId, calls.add(call))
+    const turns = this.#turnsByTransaction.get(transactionId) ?? new Set()
+    const turn = new Turn([...turns], rollsBack(commandName, sql), sql)
+    this.#turnsByTransaction.set(transactionId, turns.add(turn))
 
     try {
-      if (mustWait) {
-        await waitUntilFinished(holders)
-        // Don't race with a rollback that was sent in the meantime. The Data API rejects it while a statement runs.
-        await waitUntilFinished([...calls].filter((other) => other.isRollback))
-      }
-      return await send(call)
+      return await send(turn)
     } finally {
-      calls.delete(call)
-      if (calls.size === 0) {
-        this.#callsByTransaction.delete(transactionId)
+      turns.delete(turn)
+      if (turns.size === 0) {
+        this.#turnsByTransaction.delete(transactionId)
       }
-      finish()
+      turn.finish()
     }
   }
-}
-
-/** A rollback also undoes later statements, so only another rollback stops its retries. */
-function overtake(earlierCalls: Iterable<CallInProgress>, isRollback: boolean): void {
-  for (const earlierCall of earlierCalls) {
-    if (isRollback || !earlierCall.isRollback) {
-      earlierCall.isOvertaken = true
-    }
-  }
-}
-
-async function waitUntilFinished(calls: readonly CallInProgress[]): Promise<void> {
-  await Promise.all(calls.map(({ finished }) => finished))
 }

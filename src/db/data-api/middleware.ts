@@ -7,7 +7,7 @@ import { processWide } from '../../core/model/process-wide.js'
  */
 export const OWN_CALL = Symbol.for('aurora-outbox-relay.own-call')
 
-interface Call {
+export interface Call {
   readonly input: { readonly transactionId?: string; readonly sql?: string; readonly [OWN_CALL]?: true }
 }
 type Handler = (call: Call) => Promise<unknown>
@@ -24,10 +24,10 @@ export interface SdkClient {
 interface Placement {
   readonly name: string
   /**
-   * `initialize` and `build` run once per call, before and after the input is serialized. The end of `finalizeRequest`
-   * runs once per SDK attempt.
+   * `initialize` runs once per call, and the request has its body at the end of `serialize`. The end of
+   * `finalizeRequest` runs once per SDK attempt.
    */
-  readonly step: 'initialize' | 'build' | 'finalizeRequest'
+  readonly step: 'initialize' | 'serialize' | 'finalizeRequest'
 }
 
 /**

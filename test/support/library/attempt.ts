@@ -106,10 +106,7 @@ export class Attempt {
       }
       await this.#runSteps(steps.slice(0, steps.length - finalWrites.length))
       await this.writes.awaitEarlier(this.#catchIfPlanned)
-      await this.#throttledCall?.finish().catch((error: unknown) => {
-        this.kept = this.kept.filter((mark) => !mark.endsWith(THROTTLED_MARK))
-        this.#catchIfPlanned(error)
-      })
+      await this.#throttledCall?.finish().catch((error: unknown) => this.#failThrottledCall(error))
     } catch (error) {
       this.errors.push(error)
       // The Data API would reject the rollback during the retry.
@@ -341,6 +338,15 @@ export class Attempt {
         ? driver.outbox.write(this.#tx, [{ eventType: mark, aggregateId: String(id), payload: {} }])
         : this.#send('second client', `INSERT INTO marks VALUES (${id}, '${mark}')`),
     )
+  }
+
+  /** The caller ignores the error if it has already rolled back the call's savepoint. */
+  #failThrottledCall(error: unknown): void {
+    const index = this.kept.findIndex((mark) => mark.endsWith(THROTTLED_MARK))
+    if (index !== -1) {
+      this.kept.splice(index, 1)
+      this.#catchIfPlanned(error)
+    }
   }
 
   #sendStep(by: Sender, sql: string): Promise<unknown> {
