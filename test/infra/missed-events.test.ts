@@ -126,7 +126,7 @@ describe('OutboxRelay', () => {
 
   it.each<[mistake: string, buildAlarms: (stack: Stack) => object, message: string]>([
     ['a wildcard', () => ({ consumers: { stock: ['Order*'] } }), 'alarms.consumers.stock[0] must be an exact event'],
-    ['a token as a name', () => ({ consumers: { [Aws.STACK_NAME]: ['Made'] } }), 'its name must be 1 to 100 letters'],
+    ['a token as a name', () => ({ consumers: { [Aws.STACK_NAME]: ['Made'] } }), 'an unresolved token as its name'],
     [
       'a token in an event type',
       () => ({ consumers: { stock: [`${Aws.STACK_NAME}.Made`] } }),
