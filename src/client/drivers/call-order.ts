@@ -23,15 +23,15 @@ export class Turn {
   #overtaken: Promise<void> | undefined
 
   constructor(earlierTurns: readonly Turn[], isRollback: boolean, sql: string) {
-    const holders = isRollback ? [] : earlierTurns.filter((turn) => turn.#holdsLaterCalls)
-    this.ready = Promise.all(holders.map((turn) => turn.#finished))
+    const mustWait = !isRollback && earlierTurns.some((turn) => turn.#holdsLaterCalls)
+    this.ready = Promise.all(mustWait ? earlierTurns.map((turn) => turn.#finished) : [])
     this.#finished = new Promise((resolve) => (this.#resolveFinished = resolve))
     this.#isRollback = isRollback
-    this.#holdsLaterCalls = holders.length > 0
+    this.#holdsLaterCalls = mustWait
 
     // A rollback also undoes later statements, so only another rollback stops its retries.
     for (const turn of earlierTurns.filter((earlier) => isRollback || !earlier.#isRollback)) {
-      if (holders.length === 0) {
+      if (!mustWait) {
         turn.#overtaken = this.#finished
       } else if (undoesChanges(sql)) {
         // If the retry succeeded, its caller could send the savepoint's next statement after this one.

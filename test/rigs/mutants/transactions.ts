@@ -175,8 +175,8 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     name: 'make-a-rollback-wait-for-a-retry',
     breaks: 'a throttled statement runs after its caller has given up',
     file: CALL_ORDER,
-    find: 'isRollback ? [] :',
-    replace: 'false ? [] :',
+    find: '!isRollback && earlierTurns',
+    replace: 'earlierTurns',
     killers: callOrder('is sent immediately'),
   },
   {
