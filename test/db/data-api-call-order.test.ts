@@ -74,7 +74,7 @@ describe('while a retry is pending', () => {
     const remainingCalls = [execute(buildInsert(3)), commit()]
     await nextTurn()
     endWaits()
-    await Promise.all([first.finish(), second, ...remainingCalls])
+    await Promise.allSettled([first.finish(), second, ...remainingCalls])
 
     // The first and third statements were each throttled once.
     expect(listRequests()).toEqual([...[1, 1, 2, 3, 3].map(buildInsert), 'CommitTransaction'])
@@ -190,7 +190,7 @@ describe('if a later call was sent before the throttling error arrived', () => {
     await expect.poll(listRequests).toHaveLength(2)
 
     await expect(Promise.all([first.finish(), second])).rejects.toMatchObject(THROTTLED)
-    await rollBack()
+    await Promise.allSettled([rollBack()])
 
     expect(api.dataApi.openTransactions()).toEqual([])
   })

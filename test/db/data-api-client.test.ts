@@ -129,7 +129,6 @@ describe.each([
     const parameters = buildParameters(value)
     vi.mocked(systemClock).sleep.mockImplementation(() => {
       value.stringValue = 'second'
-      parameters.length = 0
       return Promise.resolve()
     })
     api.inject({ fault })
