@@ -254,6 +254,11 @@ test.each(cases)(
 
 const on = (postgres: string | undefined, mysql: string | undefined) => (isMysql ? mysql : postgres)
 
+// On PostgreSQL, only ICU's collations can ignore case, and some builds don't include it.
+const hasIcu = !isMysql && (await admin.query("SELECT 1 FROM pg_collation WHERE collprovider = 'i' LIMIT 1")).length > 0
+const createCollation =
+  "CREATE COLLATION IF NOT EXISTS caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)"
+
 describe.each([
   ['inbox_events', 'consumer, event_id, replay_id'],
   ['inbox', 'event_id, replay_id'],
@@ -271,7 +276,7 @@ describe.each([
     [
       'its collation ignores case',
       on(
-        `CREATE COLLATION IF NOT EXISTS caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false); ${alter} ALTER event_id TYPE text COLLATE caseless`,
+        hasIcu ? `${createCollation}; ${alter} ALTER event_id TYPE text COLLATE caseless` : undefined,
         `${alter} CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci`,
       ),
     ],
