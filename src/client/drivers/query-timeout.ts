@@ -196,7 +196,8 @@ export function warnAboutHiddenConnection(): void {
     "A statement exceeded pg's query_timeout on a connection that the inbox cannot close. " +
       "If the rollback times out too, a later commit can include a failed handler's changes and mark its event as handled. " +
       'An equal or shorter statement_timeout prevents this after a lock wait, but not after a stalled response. ' +
-      'To prevent both, replace query_timeout with statement_timeout',
+      'To prevent both, replace query_timeout with statement_timeout. ' +
+      'With RDS Proxy or PgBouncer, set it using ALTER ROLE because they reject it as a connection option',
     'QueryTimeoutWarning',
   )
 }
