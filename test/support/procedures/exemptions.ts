@@ -59,6 +59,13 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: ['aws sqs delete-message --queue-url "<dead-letter queue URL>" --receipt-handle "<receipt handle>"'],
   },
+  'guide/replace-a-putevents-call.md#Recover failed events': {
+    reason:
+      "It deletes only the message that the function has just handled. The local stack can't invoke that function.",
+    commands: [
+      `aws sqs delete-message --queue-url "<queue URL>" --receipt-handle "$(jq -r '.Messages[0].ReceiptHandle' message.json)"`,
+    ],
+  },
 
   // These show the output of single commands.
   "guide/personal-data.md#Erase a person's events": {
