@@ -13,7 +13,7 @@ export interface ReplayTarget {
   readonly database: string
   /** The tables are created in this schema, which must exist. */
   readonly schema: string
-  /** The ARNs of `secretWithoutJson` and `secretWithWrongLogin`, which two facts need. */
+  /** The ARNs of `secretWithoutJson`, `secretWithWrongLogin` and `secretWithOtherUser`, which some facts need. */
   readonly secrets?: Readonly<Record<string, string>>
 }
 
@@ -45,7 +45,11 @@ class TransientError extends Error {}
 const isTransient = (response: RawResponse): boolean =>
   [429, 502, 503, 504].includes(response.status) || getErrorName(response) === 'ThrottlingException'
 
-export const needsOtherSecret = (fact: Fact): boolean => JSON.stringify(fact.steps).includes('{secretWith')
+/** Returns whether the target has every secret that the fact's steps refer to. */
+export function hasRequiredSecrets(fact: Fact, { secrets = {} }: ReplayTarget): boolean {
+  const references = [...JSON.stringify(fact.steps).matchAll(/\{(secretWith\w+)\}/g)]
+  return references.every(([, name = '']) => name in secrets)
+}
 
 /** Returns the first unexpected response, or undefined if all responses match. Starts over after a transient error. */
 export async function replay(fact: Fact, target: ReplayTarget): Promise<Mismatch | undefined> {

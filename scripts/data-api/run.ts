@@ -7,11 +7,12 @@ import { detectEngineName } from '../../src/store/shared/engine-name.js'
 import { formatDifference, formatOtherDifferences, toDifference, type Difference } from './differences.js'
 import { getReplayableFacts } from './facts.js'
 import { printLatencies } from './latency.js'
-import { needsOtherSecret, replay } from './replay.js'
+import { hasRequiredSecrets, replay } from './replay.js'
 
 function readTarget() {
   const option = { type: 'string' } as const
-  const { values } = parseArgs({ options: { 'cluster-arn': option, 'secret-arn': option, database: option } })
+  const options = { 'cluster-arn': option, 'secret-arn': option, 'other-secret-arn': option, database: option }
+  const { values } = parseArgs({ options })
   const requireOption = (flag: keyof typeof values): string => {
     const variable = `OUTBOX_${flag.toUpperCase().replace('-', '_')}`
     const value = values[flag] ?? process.env[variable] ?? ''
@@ -26,8 +27,14 @@ function readTarget() {
   if (region === undefined) {
     throw new Error(`--cluster-arn is "${resourceArn}"; allowed: the ARN of a cluster`)
   }
+
+  const secrets: Record<string, string> = {}
+  if (values['other-secret-arn'] !== undefined) {
+    secrets['secretWithOtherUser'] = values['other-secret-arn']
+  }
   return {
     resourceArn,
+    secrets,
     secretArn: requireOption('secret-arn'),
     database: requireOption('database'),
     clientConfig: { region },
@@ -50,7 +57,7 @@ async function check(): Promise<number> {
   await printLatencies(database, interruption.signal)
 
   console.log(`Working in the schema ${target.schema}`)
-  const selectedFacts = getReplayableFacts(engine).filter((fact) => !needsOtherSecret(fact))
+  const selectedFacts = getReplayableFacts(engine).filter((fact) => hasRequiredSecrets(fact, target))
   const otherDifferences: Difference[] = []
   let failureCount = 0
 

@@ -5,7 +5,11 @@ import { startEngineDataApi } from '../support/database/engine-data-api.js'
 import { engine } from '../support/database/engine.js'
 
 const api = await startEngineDataApi()
-const secrets = { secretWithoutJson: api.secretFor('plain', 'plain'), secretWithWrongLogin: api.secretFor('nobody') }
+const secrets = {
+  secretWithoutJson: api.secretFor('plain', 'plain'),
+  secretWithWrongLogin: api.secretFor('nobody'),
+  secretWithOtherUser: api.secretFor('other'),
+}
 const target = { ...api, secrets, schema: engine === 'mysql' ? api.database : 'public' }
 const facts = getReplayableFacts(engine)
 
