@@ -1,6 +1,13 @@
 import { randomUUID } from 'node:crypto'
+import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { ExecuteStatementCommand, RDSDataClient } from '@aws-sdk/client-rds-data'
-import { DeleteMessageCommand, GetQueueUrlCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
+import {
+  DeleteMessageCommand,
+  GetQueueUrlCommand,
+  ReceiveMessageCommand,
+  SendMessageBatchCommand,
+  SQSClient,
+} from '@aws-sdk/client-sqs'
 import { tail } from '../support/failure.js'
 import { waitFor } from '../support/poll.js'
 import type { Exit } from '../support/program.js'
@@ -16,8 +23,20 @@ const DELIVERY_SECONDS = 240
 const OUTPUT_LINES = 200
 
 /** The stack outputs that identify the queues. */
-const queueOutputs = { destination: 'DestinationEventsArn', bus: 'BusQueueArn', alarm: 'AlarmQueueArn' } as const
+const queueOutputs = {
+  destination: 'DestinationEventsArn',
+  bus: 'BusQueueArn',
+  alarm: 'AlarmQueueArn',
+  consumer: 'ConsumerQueueArn',
+  deadLetters: 'DeadLetterQueueArn',
+} as const
 export type QueueName = keyof typeof queueOutputs
+
+export interface ReceivedMessage {
+  readonly body: string
+  /** When SQS accepted the message, according to its own clock. */
+  readonly sentAtMs: number
+}
 
 /** Uses the deployed outbox through public AWS APIs. Every resource that it touches comes from a stack output. */
 export class DeployedOutbox {
@@ -25,9 +44,10 @@ export class DeployedOutbox {
   // A retry could insert an event twice.
   readonly #writer = new RDSDataClient({ requestHandler, maxAttempts: 1 })
   readonly #sqs = new SQSClient({ requestHandler, useQueueUrlAsEndpoint: false })
+  readonly #lambda = new LambdaClient({ requestHandler })
   readonly #programs: Programs
   readonly #signal: AbortSignal
-  readonly #received = new Map<QueueName, string[]>()
+  readonly #received = new Map<QueueName, readonly ReceivedMessage[]>()
   #outputs = new Map<string | undefined, string | undefined>()
 
   constructor(programs: Programs, signal: AbortSignal) {
@@ -92,21 +112,47 @@ export class DeployedOutbox {
 
   /** Receives another batch, and returns the first match among all messages that the queue has delivered so far. */
   async findMessage(queue: QueueName, isMatch: (body: string) => boolean): Promise<string | undefined> {
-    const QueueName = this.getOutput(queueOutputs[queue]).split(':').at(-1)
-    const { QueueUrl } = await this.#sqs.send(new GetQueueUrlCommand({ QueueName }))
-    const { Messages = [] } = await this.#sqs.send(
-      new ReceiveMessageCommand({ QueueUrl, MaxNumberOfMessages: 10, WaitTimeSeconds: 2 }),
-    )
+    await this.#receiveBatch(queue)
+    return this.#received.get(queue)?.find(({ body }) => isMatch(body))?.body
+  }
 
-    // Keep every message because a later check might be waiting for it.
-    const bodies = [...(this.#received.get(queue) ?? []), ...Messages.map(({ Body = '' }) => Body)]
-    this.#received.set(queue, bodies)
-
-    for (const { ReceiptHandle } of Messages) {
-      // Ignore errors. The message might be deleted anyway, so the next poll wouldn't find it.
-      await this.#sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle })).catch(() => undefined)
+  /** Receives until the queue is empty, and returns all messages that it has delivered so far. */
+  async drainMessages(queue: QueueName): Promise<readonly ReceivedMessage[]> {
+    while ((await this.#receiveBatch(queue)) > 0) {
+      this.#signal.throwIfAborted()
     }
-    return bodies.find(isMatch)
+    return this.#received.get(queue) ?? []
+  }
+
+  /** Returns some of the queue's messages and leaves them visible, so they still count toward its alarm. */
+  async peekMessages(queue: QueueName): Promise<readonly string[]> {
+    const QueueUrl = await this.#getQueueUrl(queue)
+    const { Messages = [] } = await this.#sqs.send(
+      new ReceiveMessageCommand({ QueueUrl, MaxNumberOfMessages: 10, WaitTimeSeconds: 2, VisibilityTimeout: 0 }),
+    )
+    return Messages.map(({ Body = '' }) => Body)
+  }
+
+  /** Sends up to ten messages in one request. */
+  async sendMessages(queue: QueueName, bodies: readonly string[]): Promise<void> {
+    const QueueUrl = await this.#getQueueUrl(queue)
+    const Entries = bodies.map((MessageBody, index) => ({ Id: String(index), MessageBody }))
+    const { Failed = [] } = await this.#sqs.send(new SendMessageBatchCommand({ QueueUrl, Entries }))
+    if (Failed.length > 0) {
+      throw new Error(`SQS rejected messages: ${JSON.stringify(Failed)}`)
+    }
+  }
+
+  /** Invokes the function that a stack output names, and returns its response. Throws if the function fails. */
+  async invoke(outputName: string, request: object): Promise<string> {
+    const command = new InvokeCommand({ FunctionName: this.getOutput(outputName), Payload: JSON.stringify(request) })
+    const { FunctionError, Payload } = await this.#lambda.send(command, { abortSignal: this.#signal })
+
+    const response = Payload?.transformToString() ?? ''
+    if (FunctionError !== undefined) {
+      throw new Error(`the function failed: ${response}`)
+    }
+    return response
   }
 
   /** Returns the CLI's output. Throws if it fails. */
@@ -122,6 +168,38 @@ export class DeployedOutbox {
       OUTBOX_DATABASE: DATABASE,
       AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     })
+  }
+
+  /** Receives and deletes a batch of messages, and returns their number. */
+  async #receiveBatch(queue: QueueName): Promise<number> {
+    const QueueUrl = await this.#getQueueUrl(queue)
+    const { Messages = [] } = await this.#sqs.send(
+      new ReceiveMessageCommand({
+        QueueUrl,
+        MaxNumberOfMessages: 10,
+        WaitTimeSeconds: 2,
+        MessageSystemAttributeNames: ['SentTimestamp'],
+      }),
+    )
+
+    // Keep every message because a later check might be waiting for it.
+    const messages = Messages.map(({ Body = '', Attributes }) => ({
+      body: Body,
+      sentAtMs: Number(Attributes?.SentTimestamp),
+    }))
+    this.#received.set(queue, [...(this.#received.get(queue) ?? []), ...messages])
+
+    // Ignore errors, which only cause a message to arrive again.
+    await Promise.allSettled(
+      Messages.map(({ ReceiptHandle }) => this.#sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }))),
+    )
+    return Messages.length
+  }
+
+  async #getQueueUrl(queue: QueueName): Promise<string | undefined> {
+    const QueueName = this.getOutput(queueOutputs[queue]).split(':').at(-1)
+    const { QueueUrl } = await this.#sqs.send(new GetQueueUrlCommand({ QueueName }))
+    return QueueUrl
   }
 
   #buildStatement(sql: string): ExecuteStatementCommand {

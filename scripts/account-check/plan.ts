@@ -12,7 +12,12 @@ export const DATABASE = 'shop'
 /** The logical ID of the resource that fails the update. */
 export const FAILING_RESOURCE = 'Failing'
 
-const EXPIRY_MS = 2 * 3_600_000
+export const DELETION_MINUTES = 16
+/** The sum of the checks' estimates and the deletion's, rounded up. */
+export const ESTIMATED_MINUTES = 70
+
+/** This leaves time for a slow deployment and for several checks that time out. */
+const EXPIRY_MS = 3 * 3_600_000
 
 export interface Plan {
   readonly account: string
@@ -65,8 +70,8 @@ This command deploys a stack with an Aurora cluster, checks it and deletes it.
 
   Account   ${account}
   Region    ${region}
-  Cost      An estimated 0.30 USD, or 0.75 USD if the stack has to delete itself
-  Duration  About 55 minutes, and your credentials must stay valid until the end
+  Cost      An estimated 0.40 USD, or 1.10 USD if the stack has to delete itself
+  Duration  About ${ESTIMATED_MINUTES} minutes, and your credentials must stay valid for two hours
 
 To proceed, run:
   npm run account-check -- --account ${account}`

@@ -10,6 +10,8 @@ export interface Report {
   readonly commit: string
   readonly region: string
   readonly engineVersion: string
+  /** Says which results an emulator forced. It's undefined on AWS. */
+  readonly emulation?: string | undefined
   /** The names of all checks, including those that have no result yet. */
   readonly checkNames: readonly string[]
   readonly results: readonly CheckResult[]
@@ -18,16 +20,21 @@ export interface Report {
 /** Matches the value in `"password": "…"`, `PASSWORD '…'` and `password=…`. */
 const PASSWORD = /(password\\?"?\s*[:=]\s*|password\s+(?='))(\\?"(?:[^"\\]|\\[^"])*\\?"|'[^']*'|\S+)/gi
 
-export function formatReport({ commit, region, engineVersion, checkNames, results }: Report): string {
+export function formatReport({ commit, region, engineVersion, emulation, checkNames, results }: Report): string {
   const rows = checkNames.map((name) => {
     const result = results.find((candidate) => candidate.name === name)
     return result === undefined ? `| ${name} | Not run | |` : `| ${name} | ${result.outcome} | ${result.seconds} s |`
   })
   const details = results.flatMap(({ name, observations }) => [`## ${name}`, ...observations.map(formatObservation)])
 
+  const facts = [`- Commit: ${commit}`, `- Region: ${region}`, `- Engine: Aurora PostgreSQL ${engineVersion}`]
+  if (emulation !== undefined) {
+    facts.push(`- Emulated: ${emulation}`)
+  }
+
   const blocks = [
     '# Outbox Relay account check',
-    `- Commit: ${commit}\n- Region: ${region}\n- Engine: Aurora PostgreSQL ${engineVersion}`,
+    facts.join('\n'),
     ['| Check | Result | Duration |', '| --- | --- | --- |', ...rows].join('\n'),
     ...formatDifferences(results),
     ...details,

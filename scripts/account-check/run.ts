@@ -10,12 +10,12 @@ import { CloudFormationClient } from '@aws-sdk/client-cloudformation'
 import { STSClient } from '@aws-sdk/client-sts'
 import { build, root } from '../build.mjs'
 import { getFailureMessage } from '../support/failure.js'
-import { buildChecks } from './checks.js'
+import { buildChecks } from './checks/all.js'
 import { requestHandler } from './deployed-outbox.js'
-import { checkAccount, confirmPlan, type Plan } from './plan.js'
+import { checkAccount, confirmPlan, DELETION_MINUTES, type Plan } from './plan.js'
 import { createPrograms } from './programs.js'
 import { formatDifferences, formatObservation, formatReport } from './report.js'
-import { CheckRunner, type Check, type CheckResult } from './runner.js'
+import { CheckRunner, isSuccessful, type Check, type CheckResult } from './runner.js'
 import { ThrowawayStack } from './stack.js'
 
 const EXIT = { passed: 0, failed: 1, notStarted: 2, resourcesRemain: 3 } as const
@@ -99,10 +99,12 @@ async function checkAndRemove(run: Run): Promise<number> {
   const checks = buildChecks(stack, createPrograms(plan, directory, signal), signal)
   const removal: Check = {
     name: 'Deletion',
-    minutes: 15,
+    minutes: DELETION_MINUTES,
     probes: [{ expected: 'the stack and all of its resources are deleted', run: () => removeStack(run) }],
   }
   const checkNames = [...checks, removal].map(({ name }) => name)
+  // Tests describe the results that they force.
+  const emulation = process.env['OUTBOX_CHECK_EMULATION']
 
   const results: CheckResult[] = []
   function record(result: CheckResult): void {
@@ -110,7 +112,7 @@ async function checkAndRemove(run: Run): Promise<number> {
     for (const observation of result.observations.filter(({ outcome }) => outcome === 'Failed')) {
       console.log(`${formatObservation(observation)}\n`)
     }
-    saveReport(reportFile, formatReport({ ...plan, commit, checkNames, results }))
+    saveReport(reportFile, formatReport({ ...plan, commit, emulation, checkNames, results }))
   }
 
   const runner = new CheckRunner(console.log, signal)
@@ -134,7 +136,7 @@ async function checkAndRemove(run: Run): Promise<number> {
     return EXIT.resourcesRemain
   }
   console.log('The stack is gone.')
-  return results.every(({ outcome }) => outcome === 'Passed') ? EXIT.passed : EXIT.failed
+  return results.every(isSuccessful) ? EXIT.passed : EXIT.failed
 }
 
 /** Doesn't throw, because a full disk must not prevent the deletion. */

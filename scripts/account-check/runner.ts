@@ -6,7 +6,13 @@ const PROGRESS_INTERVAL_MS = 60_000
 const INTERRUPTED = 'the command was interrupted'
 
 /** Something that later probes can't run without. */
-export type Prerequisite = 'a deployed stack' | 'a working relay'
+export type Prerequisite =
+  | 'a deployed stack'
+  | 'a working relay'
+  | 'a working writer'
+  | 'a working consumer'
+  | 'a permanent failure'
+  | 'a blocked key'
 
 export type NoteDifference = (difference: Difference) => void
 
@@ -28,10 +34,12 @@ export interface Check {
   readonly name: string
   /** The estimated duration on AWS. */
   readonly minutes: number
+  /** If a measurement's probe throws, its outcome is "Not measured", which doesn't fail the run. */
+  readonly isMeasurement?: boolean
   readonly probes: readonly Probe[]
 }
 
-export type Outcome = 'Passed' | 'Failed' | 'Not run'
+export type Outcome = 'Passed' | 'Failed' | 'Not run' | 'Not measured'
 
 export interface Observation {
   readonly outcome: Outcome
@@ -59,7 +67,7 @@ export class CheckRunner {
     this.#signal = signal
   }
 
-  async run({ name, minutes, probes }: Check): Promise<CheckResult> {
+  async run({ name, minutes, isMeasurement = false, probes }: Check): Promise<CheckResult> {
     const startedAt = Date.now()
     const getSeconds = (): number => Math.round((Date.now() - startedAt) / 1000)
     if (probes.some((probe) => this.#findObstacle(probe) === undefined)) {
@@ -73,8 +81,12 @@ export class CheckRunner {
     const observations: Observation[] = []
     const differences: Difference[] = []
     for (const probe of probes) {
-      const observation = await this.#observe(probe, (difference) => differences.push(difference))
-      observations.push({ expected: probe.expected, ...observation })
+      const { outcome, seen } = await this.#observe(probe, (difference) => differences.push(difference))
+      const isUnmeasured = isMeasurement && outcome === 'Failed'
+      observations.push({ expected: probe.expected, outcome: isUnmeasured ? 'Not measured' : outcome, seen })
+      if (isMeasurement && outcome === 'Passed') {
+        this.#print(seen)
+      }
     }
     clearInterval(progress)
 
@@ -114,8 +126,8 @@ export class CheckRunner {
 }
 
 function combineOutcomes(observations: readonly Observation[]): Outcome {
-  if (observations.some(({ outcome }) => outcome === 'Failed')) {
-    return 'Failed'
-  }
-  return observations.every(({ outcome }) => outcome === 'Passed') ? 'Passed' : 'Not run'
+  const worstFirst = ['Failed', 'Not run', 'Not measured'] as const
+  return worstFirst.find((worst) => observations.some(({ outcome }) => outcome === worst)) ?? 'Passed'
 }
+
+export const isSuccessful = ({ outcome }: CheckResult): boolean => outcome === 'Passed' || outcome === 'Not measured'

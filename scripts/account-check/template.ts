@@ -1,14 +1,17 @@
-// Defines the account check's stack: the trial with a bus, two queues that observe it, and an expiry.
+// Defines the account check's stack: the trial with a bus, a topic, a service, two observing queues and an expiry.
+import assert from 'node:assert'
 import { Aws, CfnDeletionPolicy, CfnOutput, CfnResource, CfnWaitCondition, type App, type Stack } from 'aws-cdk-lib'
 import { EventBus, Match, Rule } from 'aws-cdk-lib/aws-events'
 import { SqsQueue } from 'aws-cdk-lib/aws-events-targets'
 import { PolicyDocument, PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import { CfnDBCluster } from 'aws-cdk-lib/aws-rds'
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler'
+import { Topic } from 'aws-cdk-lib/aws-sns'
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { DATABASE, FAILING_RESOURCE, type Plan } from './plan.js'
+import { addService, DECLARED_CONSUMERS } from './service/template.js'
 
 /** The `failing` variant swaps the routes and then fails, so CloudFormation must roll the routes back. */
 export type Variant = 'working' | 'failing'
@@ -23,8 +26,15 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
       database: DATABASE,
     },
     relay: { maxHelpers: 0 },
-    destinations: { events: { type: 'sqs', create: {} }, bus: { type: 'eventbridge', create: {} } },
+    destinations: {
+      events: { type: 'sqs', create: {} },
+      bus: { type: 'eventbridge', create: {} },
+      topic: { type: 'sns', create: { order: 'fifo' } },
+    },
+    // This is the shortest period that a deployment allows.
+    alarms: { consumers: DECLARED_CONSUMERS, missedAfterSeconds: 900 },
     routes: [
+      { eventType: 'Topic*', to: 'topic' },
       { eventType: 'Bus*', to: isFailing ? 'events' : 'bus' },
       { eventType: '*', to: isFailing ? 'bus' : 'events' },
     ],
@@ -32,7 +42,14 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
   const env = { account: plan.account, region: plan.region }
   const stack = new OutboxRelayStack(app, plan.stackName, { config, env })
 
-  addObservingQueues(stack)
+  const constructs = stack.node.findAll()
+  const bus = constructs.find((construct) => construct instanceof EventBus)
+  const topic = constructs.filter((construct) => construct instanceof Topic).find(({ fifo }) => fifo)
+  // A rule without a bus would read the account's default bus.
+  assert(bus && topic && stack.database, 'the stack is missing its bus, topic or cluster')
+
+  addObservingQueues(stack, bus)
+  addService(stack, { cluster: stack.database, bus, topic, alarmTopic: stack.outbox.alarmTopic })
   makeDisposable(stack, createExpiry(stack, plan.expiresAt))
 
   if (isFailing) {
@@ -43,12 +60,7 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
   return stack
 }
 
-function addObservingQueues(stack: OutboxRelayStack): void {
-  const eventBus = stack.node.findAll().find((construct) => construct instanceof EventBus)
-  if (eventBus === undefined) {
-    throw new Error('the stack has no bus, and a rule without one would read the default bus')
-  }
-
+function addObservingQueues(stack: OutboxRelayStack, eventBus: EventBus): void {
   const busQueue = new Queue(stack, 'BusQueue')
   new Rule(stack, 'BusRule', {
     eventBus,

@@ -6,30 +6,42 @@ import { parseOutcomes, setUpAccount } from './set-up.js'
 const outcomesOnMiniStack = {
   Deployment: 'Passed',
   Delivery: 'Passed',
+  Service: 'Passed',
+  Consumer: 'Passed',
   Alarm: 'Passed',
   'Data API': 'Passed',
   Rotation: 'Passed',
+  Ordering: 'Passed',
   Rollback: 'Passed',
   Payloads: 'Passed',
+  'Slow failures': 'Passed',
   Maintenance: 'Passed',
+  Timings: 'Passed',
   Deletion: 'Passed',
 }
 
-describe.concurrent('the account check on MiniStack', () => {
-  it('exits with 0, lists the two known differences and leaves nothing behind', async (context) => {
+// Faults share runs because a silent alarm or a missing dead letter takes 15 minutes to detect.
+describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, () => {
+  it('exits with 0, lists the known differences and leaves nothing behind', async (context) => {
     const { expect } = context
     const { account, expectUnchanged } = await setUpAccount(context)
 
     const command = account.start()
-    await account.superviseAlarm(command)
+    await account.superviseAlarms(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
     expect(parseOutcomes(report), report).toEqual(outcomesOnMiniStack)
     const differences = /^## Differences[^]*?^## /m.exec(report)?.[0]
-    expect(differences?.match(/Expected: /g)).toHaveLength(2)
+    // A busy machine can add differences about delays and batches.
+    expect(differences?.match(/^ +[\w-]+ \([\w-]+\): /gm)).toHaveLength(1)
     expect(differences).toContain('json-hint-unreadable')
     expect(differences).toMatch(/Expected: 1\.10\n +Seen: 1\.1\n/)
+    expect(report).toMatch(/^- Emulated: .*forced/m)
+    for (const alarm of ['BacklogAge', 'DeadLetters', 'ConsumerLag']) {
+      expect(report).toMatch(new RegExp(`${alarm}Alarm\\S+ changed to ALARM: Forced by the test`))
+    }
+    expect(report.match(/: median -?\d+ ms \(manual: \d+ ms\)/g)).toHaveLength(8)
     expect(report).not.toContain(ACCOUNT)
     expect(exitCode).toBe(0)
     expect(command.output()).toMatch(/Please attach this report[^]*json-hint-unreadable[^]*Seen: 1\.1\n/)
@@ -37,13 +49,26 @@ describe.concurrent('the account check on MiniStack', () => {
     await expectUnchanged()
   })
 
-  // The three faults share a run because the alarm check waits for ten minutes.
+  it('exits with 0 if the run lasts longer than missedAfter', async (context) => {
+    const { expect } = context
+    const { account } = await setUpAccount(context)
+
+    const command = account.start(['short-missed-after'])
+    await account.superviseAlarms(command)
+    const exitCode = await command.ended
+
+    const report = await command.readReport()
+    expect(parseOutcomes(report), report).toEqual(outcomesOnMiniStack)
+    expect(report).toMatch(/MissedEventsAlarmstandard\S+ changed to OK: Forced by the test because MissedEvents is 0/)
+    expect(exitCode).toBe(0)
+  })
+
   it('fails the alarm, rotation and rollback checks if their behavior is removed', async (context) => {
     const { expect } = context
     const { account, expectUnchanged } = await setUpAccount(context, 'ignored')
 
     const command = account.start(['silent-alarms', 'unrestored-routes'])
-    await account.superviseAlarm(command)
+    await account.superviseAlarms(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
@@ -54,8 +79,12 @@ describe.concurrent('the account check on MiniStack', () => {
       Rollback: 'Failed',
       // The routes stay swapped, so these events also reach the wrong queue.
       Payloads: 'Failed',
+      'Slow failures': 'Failed',
+      Timings: 'Not measured',
     })
     expect(report).toContain('a notification: not within')
+    expect(report).toMatch(/a notification from \S+DeadLettersAlarm\S+: not within/)
+    expect(report).toMatch(/a notification from \S+ConsumerLagAlarm\S+: not within/)
     expect(report).toContain('a secret for the second user: not within')
     expect(report).toContain('the event arrived in the destination queue instead of the bus queue')
     expect(exitCode).toBe(1)
@@ -67,13 +96,14 @@ describe.concurrent('the account check on MiniStack', () => {
     const { account, expectUnchanged } = await setUpAccount(context)
 
     const command = account.start(['disabled-schedules'])
-    await account.superviseAlarm(command)
+    await account.superviseAlarms(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
     expect(parseOutcomes(report), report).toMatchObject({
       Deployment: 'Passed',
       Delivery: 'Failed',
+      Service: 'Not run',
       Payloads: 'Not run',
     })
     expect(report).toContain('the event in the destination queue: not within')
@@ -81,19 +111,33 @@ describe.concurrent('the account check on MiniStack', () => {
     await expectUnchanged()
   })
 
-  it('exits with 1 if a fact that the product relies on differs', async (context) => {
+  it('exits with 1 for faulty consumers and for a differing fact that the product relies on', async (context) => {
     const { expect } = context
     const { account, expectUnchanged } = await setUpAccount(context)
     for (const sql of PLANT_DIFFERENCE_SQL) {
       await account.site.execute(sql)
     }
 
-    const command = account.start()
-    await account.superviseAlarm(command)
+    const command = account.start(['applied-duplicates', 'unordered-queue', 'slow-retries', 'short-missed-after'])
+    await account.superviseAlarms(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
-    expect(parseOutcomes(report), report).toEqual({ ...outcomesOnMiniStack, 'Data API': 'Failed' })
+    expect(parseOutcomes(report), report).toEqual({
+      ...outcomesOnMiniStack,
+      Consumer: 'Failed',
+      'Data API': 'Failed',
+      Ordering: 'Failed',
+      'Slow failures': 'Failed',
+      // The inbox has the wrong IDs, so `doctor` finds missed events.
+      Maintenance: 'Failed',
+    })
+    expect(report).toContain('these events had multiple effects: batch-1-original')
+    expect(report).toMatch(/retry 1 came after .* so it waited for the visibility timeout/)
+    expect(report).toMatch(/the effects were sequence-1-.*, sequence-1-second\n/)
+    expect(report).toContain('these events overtook the failing one')
+    expect(report).toContain('the dead letter: not within')
+    expect(report).toMatch(/MissedEventsAlarmstandard\S+ changed to ALARM/)
     expect(report).toContain('Relied on by: src/store/postgres/migration.ts')
     expect(exitCode).toBe(1)
     await expectUnchanged()

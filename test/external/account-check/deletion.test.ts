@@ -41,7 +41,7 @@ describe('the account check', () => {
     const report = await command.readReport()
     expect(report).toMatch(/OutboxMigration\w+ CREATE_FAILED .*planted in <account> with password=<password>/)
     expect(report).not.toMatch(new RegExp(`${ACCOUNT}|hunter2`))
-    expect(Object.values(parseOutcomes(report))).toEqual(['Failed', ...Array<string>(7).fill('Not run'), 'Passed'])
+    expect(Object.values(parseOutcomes(report))).toEqual(['Failed', ...Array<string>(12).fill('Not run'), 'Passed'])
     await expectUnchanged()
   })
 
@@ -55,7 +55,7 @@ describe('the account check', () => {
     expect(await command.ended).toBe(1)
     expect(command.output()).toContain('The stack is gone.')
     expect(Object.values(parseOutcomes(await command.readReport()))).toEqual([
-      ...Array<string>(8).fill('Not run'),
+      ...Array<string>(13).fill('Not run'),
       'Passed',
     ])
     await expectUnchanged()
@@ -64,7 +64,7 @@ describe('the account check', () => {
   it('deletes the stack after repeated Ctrl-C during the update', async (context) => {
     const { account, expectUnchanged } = await setUpAccount(context)
     const command = account.start()
-    await account.superviseAlarm(command)
+    await account.superviseAlarms(command, 'Rollback: started')
     await account.waitFor(command, hasStatus(account, 'UPDATE_IN_PROGRESS'))
 
     command.signal('SIGINT')
@@ -92,7 +92,7 @@ describe('the account check', () => {
   it("deletes the stack if the migrate function can't start", async (context) => {
     const { account, expectUnchanged } = await setUpAccount(context)
     const command = await startAndDeploy(account, ['short-migration-timeout'])
-    const FunctionName = await getFunctionName(account.lambda, 'Migrate')
+    const FunctionName = await getFunctionName(account.lambda, 'OutboxMigrate')
     await account.lambda.send(new UpdateFunctionConfigurationCommand({ FunctionName, Handler: 'missing.handler' }))
     const [stack] = await account.listStacks()
 
@@ -101,6 +101,24 @@ describe('the account check', () => {
     expect(await command.ended).toBe(1)
     const reasons = await account.site.account.stackEvents(stack!.StackId!)
     expect(reasons).toContainEqual(expect.stringMatching(/failed to delete: \[OutboxMigration\w+\]/))
+    expect(command.output()).toContain('The stack is gone.')
+    await expectUnchanged()
+  })
+
+  it("deletes the stack after Ctrl-C during the consumer check, although a user's function can't start", async (context) => {
+    const { account, expectUnchanged } = await setUpAccount(context)
+    const command = await startAndDeploy(account, ['short-user-timeout'])
+    const FunctionName = await getFunctionName(account.lambda, 'ServiceWriterUser')
+    await account.lambda.send(new UpdateFunctionConfigurationCommand({ FunctionName, Handler: 'missing.handler' }))
+    await account.waitFor(command, () => command.output().includes('Consumer: started'))
+
+    command.signal('SIGINT')
+
+    expect(await command.ended).toBe(1)
+    const report = await command.readReport()
+    expect(parseOutcomes(report)).toMatchObject({ Service: 'Passed', Consumer: 'Not run', Deletion: 'Passed' })
+    expect(report).toMatch(/retained these custom resources[^]*ServiceWriterUser\w+ \(Custom::DataApiUser\)/)
+    expect(report).toMatch(/ServiceWriterUser\w+ \(Custom::DataApiLogin\)/)
     expect(command.output()).toContain('The stack is gone.')
     await expectUnchanged()
   })

@@ -42,8 +42,7 @@ export async function setUpAccount(context: TestContext, rotation?: EmulatedAcco
 /** Returns the result of each check in a report's table. */
 export const parseOutcomes = (report: string): Record<string, string> =>
   Object.fromEntries(
-    [...report.matchAll(/^\| ([\w ]+) \| (Passed|Failed|Not run) \|/gm)].map(([, name = '', outcome = '']) => [
-      name,
-      outcome,
-    ]),
+    [...report.matchAll(/^\| ([\w ]+) \| (Passed|Failed|Not run|Not measured) \|/gm)].map(
+      ([, name = '', outcome = '']) => [name, outcome],
+    ),
   )

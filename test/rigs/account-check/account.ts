@@ -1,10 +1,10 @@
 // Runs the unmodified account check on MiniStack and a real PostgreSQL server. Only its environment differs from AWS.
 import assert from 'node:assert'
 import path from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { CloudFormationClient, DescribeStacksCommand, type Stack } from '@aws-sdk/client-cloudformation'
 import { LambdaClient } from '@aws-sdk/client-lambda'
 import { SchedulerClient } from '@aws-sdk/client-scheduler'
+import { SQSClient } from '@aws-sdk/client-sqs'
 import type { CleanUp } from '../../../scripts/support/cleanup.js'
 import { waitFor as poll } from '../../../scripts/support/poll.js'
 import { mustSucceed } from '../../../scripts/support/program.js'
@@ -12,11 +12,12 @@ import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { credentials, environmentName } from '../deploy-check/cdk.js'
 import { findMiniStack } from '../deploy-check/ministack.js'
 import { openSite, type Site } from '../deploy-check/site.js'
+import { AlarmEvaluator } from './alarms.js'
 import { startCommand, type Command } from './command.js'
 import { startProxy, type Proxy } from './proxy.js'
-import { evaluateBacklogAlarm, runRotationSteps, sendExpiryRequest } from './substitutes.js'
+import { EMULATION, runRotationSteps, sendExpiryRequest } from './substitutes.js'
 
-const WAIT_SECONDS = 1200
+const WAIT_SECONDS = 2400
 const ALARM_INTERVAL_MS = 10_000
 
 /** See app.mjs. */
@@ -26,6 +27,11 @@ export type TemplateFault =
   | 'retained-queues'
   | 'short-migration-timeout'
   | 'unrestored-routes'
+  | 'short-missed-after'
+  | 'short-user-timeout'
+  | 'unordered-queue'
+  | 'applied-duplicates'
+  | 'slow-retries'
 
 export interface EmulatedAccount {
   readonly site: Site
@@ -36,8 +42,8 @@ export interface EmulatedAccount {
   start(faults?: readonly TemplateFault[]): Command
   /** Waits until the condition holds. Throws if the command ends first. */
   waitFor(command: Command, condition: () => boolean | Promise<boolean>): Promise<void>
-  /** Waits for the alarm check to start, and evaluates its alarm until the alarm fires. */
-  superviseAlarm(command: Command): Promise<void>
+  /** Evaluates the alarms from the end of the deployment until the command prints `lastLine`. */
+  superviseAlarms(command: Command, lastLine?: string): Promise<void>
   /** Returns the stacks that haven't been deleted, apart from the bootstrap stack. */
   listStacks(): Promise<readonly Stack[]>
   sendExpiryRequest(): Promise<void>
@@ -90,6 +96,7 @@ export async function openEmulatedAccount(options: EmulatedAccountOptions): Prom
         // The CDK's own template rules take two thirds of each synthesis.
         CDK_VALIDATION: 'false',
         OUTBOX_CHECK_APP: 'node test/rigs/account-check/app.mjs',
+        OUTBOX_CHECK_EMULATION: EMULATION,
         EMULATED_MASTER_SECRET: site.cluster.secretArn,
         EMULATED_FAULTS: JSON.stringify(faults),
       })
@@ -99,11 +106,20 @@ export async function openEmulatedAccount(options: EmulatedAccountOptions): Prom
       })
       return command
     },
-    async superviseAlarm(command) {
-      await waitFor(command, () => command.output().includes('Alarm: started'))
+    async superviseAlarms(command, lastLine = 'Maintenance: ') {
+      const alarms = new AlarmEvaluator(site.endpoint, lambda, new SQSClient(clientOptions))
+      await waitFor(command, () => command.output().includes('Deployment: passed'))
+
+      let nextEvaluationMs = 0
       await waitFor(command, async () => {
-        await sleep(ALARM_INTERVAL_MS)
-        return evaluateBacklogAlarm(lambda, site.endpoint)
+        if (command.output().includes(lastLine)) {
+          return true
+        }
+        if (performance.now() > nextEvaluationMs) {
+          await alarms.evaluate()
+          nextEvaluationMs = performance.now() + ALARM_INTERVAL_MS
+        }
+        return false
       })
     },
     async listStacks() {

@@ -17,7 +17,7 @@ export async function callQuery(
   return readBody(await fetch(endpoint, { method: 'POST', headers, body: new URLSearchParams(parameters) }))
 }
 
-async function callJson(endpoint: string, service: string, target: string): Promise<string> {
+export async function callJson(endpoint: string, service: string, target: string): Promise<string> {
   const headers = {
     authorization: buildAuthorization(service),
     'content-type': 'application/x-amz-json-1.1',
@@ -54,14 +54,18 @@ export async function countResources(endpoint: string): Promise<Readonly<Record<
     buses: await count(callJson(endpoint, 'events', 'AWSEvents.ListEventBuses'), '"Arn"'),
     secrets: await count(callJson(endpoint, 'secretsmanager', 'secretsmanager.ListSecrets'), '"ARN"'),
     functions: await count(callRest(endpoint, 'lambda', '/2015-03-31/functions'), '"FunctionArn"'),
+    mappings: await count(callRest(endpoint, 'lambda', '/2015-03-31/event-source-mappings'), '"UUID"'),
     schedules: await count(callRest(endpoint, 'scheduler', '/schedules'), '"GroupName"'),
   }
 }
 
-/** Returns the name of the stack's function for this job. */
-export async function getFunctionName(lambda: LambdaClient, job: 'Migrate' | 'Monitor'): Promise<string> {
+/** Returns the name of the stack's function whose logical ID starts with `job`. */
+export async function getFunctionName(
+  lambda: LambdaClient,
+  job: 'OutboxMigrate' | 'OutboxMonitor' | 'ServiceWriterUser',
+): Promise<string> {
   const { Functions = [] } = await lambda.send(new ListFunctionsCommand())
-  const name = Functions.find(({ FunctionName }) => FunctionName?.includes(`Outbox${job}`))?.FunctionName
+  const name = Functions.find(({ FunctionName }) => FunctionName?.includes(job))?.FunctionName
   assert(name, `the account has no ${job} function`)
   return name
 }

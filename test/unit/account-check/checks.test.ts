@@ -1,9 +1,11 @@
+import { readFileSync } from 'node:fs'
 import { RDSDataClient, type ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { buildChecks } from '../../../scripts/account-check/checks.js'
+import { buildChecks } from '../../../scripts/account-check/checks/all.js'
 import { DeployedOutbox } from '../../../scripts/account-check/deployed-outbox.js'
+import { DELETION_MINUTES, ESTIMATED_MINUTES } from '../../../scripts/account-check/plan.js'
 import { CheckRunner } from '../../../scripts/account-check/runner.js'
 import type { ThrowawayStack } from '../../../scripts/account-check/stack.js'
 import { formatOtherDifferences } from '../../../scripts/data-api/differences.js'
@@ -174,5 +176,34 @@ describe('the payload check', () => {
     const { outcome } = await runCheck('Payloads', { deliver: (sql) => sql.replace('"number"', '"other"') })
 
     expect(outcome).toBe('Failed')
+  })
+})
+
+describe('the maintenance check', () => {
+  const readSource = (file: string) => readFileSync(`src/${file}`, 'utf8')
+  const failedComparison = /failure = `(could not [^(]+)/.exec(readSource('store/migrate/drift.ts'))?.[1]
+  const unreadableCode = /UNREADABLE_DEFINITIONS =\s+'(.+)'/.exec(readSource('operations/diagnostics/schema.ts'))?.[1]
+
+  it.each([
+    ['Failed', "couldn't read the definitions", failedComparison],
+    ['Failed', "couldn't read the routines", unreadableCode],
+    ['Passed', 'has another warning', 'autovacuum is off'],
+  ])('has the outcome "%s" for a doctor that exits with 0 but %s', async (expectedOutcome, _, warning) => {
+    const scriptExit = { code: 0, output: `ok  schema  version 40. Warning: ${warning}` }
+
+    const { observations } = await runCheck('Maintenance', { scriptExit })
+
+    expect(observations.find(({ expected }) => expected.includes('doctor'))?.outcome).toBe(expectedOutcome)
+  })
+})
+
+describe("the account check's estimate", () => {
+  it('covers every check and the deletion, and matches the guide', () => {
+    const checks = buildChecks({} as never, {} as never, new AbortController().signal)
+
+    const totalMinutes = checks.reduce((sum, { minutes }) => sum + minutes, DELETION_MINUTES)
+
+    expect(totalMinutes).toBeLessThanOrEqual(ESTIMATED_MINUTES)
+    expect(readFileSync('docs/guide/account-check.md', 'utf8')).toContain(`takes about ${ESTIMATED_MINUTES} minutes`)
   })
 })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { CheckRunner, type Probe } from '../../../scripts/account-check/runner.js'
+import { CheckRunner, isSuccessful, type Probe } from '../../../scripts/account-check/runner.js'
 
 const passing: Probe = { expected: 'a pass', run: () => Promise.resolve('it passed') }
 const failing: Probe = { expected: 'a pass', run: () => Promise.reject(new Error('it broke')) }
@@ -25,6 +25,18 @@ describe('CheckRunner', () => {
     const outcomes = await runChecks([[{ ...failing, provides: 'a deployed stack' }], [passing, dependent], [passing]])
 
     expect(outcomes).toEqual(['Failed', 'Not run', 'Passed'])
+  })
+
+  it("prints a measurement's results and doesn't fail if one is missing", async () => {
+    const lines: string[] = []
+    const runner = new CheckRunner((line) => lines.push(line))
+
+    const result = await runner.run({ name: 'Timings', minutes: 1, isMeasurement: true, probes: [failing, passing] })
+
+    expect(result.outcome).toBe('Not measured')
+    expect(result.observations[0]?.seen).toBe('it broke')
+    expect(isSuccessful(result)).toBe(true)
+    expect(lines).toContain('it passed')
   })
 
   it('reports an interrupted check and the later ones as not run', async () => {

@@ -1,15 +1,15 @@
-// The account check's questions about AWS, ordered by the harm that a wrong assumption would do.
+// Checks the deployment, the relay and its maintenance, using events that plain SQL writes.
 import assert from 'node:assert'
-import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { GetSecretValueCommand, RotateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
-import { splitOutput } from '../data-api/differences.js'
-import { tail } from '../support/failure.js'
-import { mustSucceed } from '../support/program.js'
-import { checkExit, DeployedOutbox, requestHandler } from './deployed-outbox.js'
-import { FAILING_RESOURCE } from './plan.js'
-import type { Programs } from './programs.js'
-import type { Check, NoteDifference } from './runner.js'
-import { formatEvent, isMigrationEvent, type ThrowawayStack } from './stack.js'
+import { splitOutput } from '../../data-api/differences.js'
+import { tail } from '../../support/failure.js'
+import { mustSucceed } from '../../support/program.js'
+import { checkExit, requestHandler } from '../deployed-outbox.js'
+import { formatNotification, parseNotification } from '../notification.js'
+import { FAILING_RESOURCE } from '../plan.js'
+import type { Check, NoteDifference } from '../runner.js'
+import { formatEvent, isMigrationEvent } from '../stack.js'
+import type { Context } from './context.js'
 
 /** The alarm needs three minutes above its one-minute threshold, and metrics from logs arrive late. */
 const ALARM_SECONDS = 600
@@ -20,28 +20,10 @@ const SECRET_CACHE_SECONDS = 420
 const MAX_INTERVAL_SECONDS = 130
 const LARGE_TEXT_BYTES = 990_000
 const REPORTED_FAILURES = 5
+/** Matches the warnings with which `outbox doctor` passes although it couldn't compare the schema's definitions. */
+const INCOMPLETE_COMPARISON = /could not compare the schema's definitions|cannot read the code of all routines/
 
-interface Context {
-  readonly stack: ThrowawayStack
-  readonly programs: Programs
-  readonly outbox: DeployedOutbox
-}
-
-export function buildChecks(stack: ThrowawayStack, programs: Programs, signal: AbortSignal): readonly Check[] {
-  const context = { stack, programs, outbox: new DeployedOutbox(programs, signal) }
-  return [
-    buildDeploymentCheck(context),
-    buildDeliveryCheck(context),
-    buildAlarmCheck(context),
-    buildDataApiCheck(context),
-    buildRotationCheck(context),
-    buildRollbackCheck(context),
-    buildPayloadCheck(context),
-    buildMaintenanceCheck(context),
-  ]
-}
-
-function buildDeploymentCheck({ stack, programs, outbox }: Context): Check {
+export function buildDeploymentCheck({ stack, programs, outbox }: Context): Check {
   async function deploy(): Promise<string> {
     const exit = await programs.deploy('working')
 
@@ -56,7 +38,7 @@ function buildDeploymentCheck({ stack, programs, outbox }: Context): Check {
 
   return {
     name: 'Deployment',
-    minutes: 17,
+    minutes: 19,
     probes: [
       { expected: '`cdk deploy` creates the stack and migrates it', provides: 'a deployed stack', run: deploy },
       { expected: '`outbox verify` passes', requires: 'a deployed stack', run: () => outbox.runCli('verify') },
@@ -64,7 +46,7 @@ function buildDeploymentCheck({ stack, programs, outbox }: Context): Check {
   }
 }
 
-function buildDeliveryCheck({ outbox }: Context): Check {
+export function buildDeliveryCheck({ outbox }: Context): Check {
   async function run(): Promise<string> {
     await outbox.receiveEvent('destination', await outbox.write('Small'))
     return 'the event arrived'
@@ -80,13 +62,13 @@ function buildDeliveryCheck({ outbox }: Context): Check {
 
 /** Returns whether a notification says that the paused destination's alarm fired after `sinceMs`. */
 function isNewBacklogAlarm(body: string, sinceMs: number): boolean {
-  const { AlarmName = '', NewStateValue, StateChangeTime = '' } = JSON.parse(body) as Partial<Record<string, string>>
+  const { AlarmName, NewStateValue, StateChangeTime } = parseNotification(body)
   return (
     AlarmName.includes('BacklogAgeAlarmevents') && NewStateValue === 'ALARM' && Date.parse(StateChangeTime) > sinceMs
   )
 }
 
-function buildAlarmCheck({ outbox }: Context): Check {
+export function buildAlarmCheck({ outbox }: Context): Check {
   async function run(): Promise<string> {
     const flags = ['--destination', 'events', '--reason', 'account check']
     try {
@@ -94,10 +76,10 @@ function buildAlarmCheck({ outbox }: Context): Check {
       await outbox.write('Delayed')
       const writtenAtMs = outbox.getTimeMs()
 
-      await outbox.poll('a notification', ALARM_SECONDS, () =>
+      const notification = await outbox.poll('a notification', ALARM_SECONDS, () =>
         outbox.findMessage('alarm', (body) => isNewBacklogAlarm(body, writtenAtMs)),
       )
-      return 'the notification arrived'
+      return formatNotification(parseNotification(notification))
     } finally {
       await outbox.runCli('resume', ...flags)
     }
@@ -107,9 +89,10 @@ function buildAlarmCheck({ outbox }: Context): Check {
   return { name: 'Alarm', minutes: 6, probes: [{ expected, requires: 'a deployed stack', run }] }
 }
 
-function buildDataApiCheck({ outbox }: Context): Check {
+export function buildDataApiCheck({ outbox }: Context): Check {
   async function run(noteDifference: NoteDifference): Promise<string> {
-    const { code, output } = await outbox.runScript('--import', 'tsx', 'scripts/data-api/run.ts')
+    const flags = ['--other-secret-arn', outbox.getOutput('RelaySecretArn')]
+    const { code, output } = await outbox.runScript('--import', 'tsx', 'scripts/data-api/run.ts', ...flags)
 
     const { summary, otherDifferences } = splitOutput(output)
     for (const difference of otherDifferences) {
@@ -122,7 +105,7 @@ function buildDataApiCheck({ outbox }: Context): Check {
   return { name: 'Data API', minutes: 3, probes: [{ expected, requires: 'a deployed stack', run }] }
 }
 
-function buildRotationCheck({ outbox }: Context): Check {
+export function buildRotationCheck({ outbox }: Context): Check {
   const secrets = new SecretsManagerClient({ requestHandler })
 
   async function run(): Promise<string> {
@@ -146,7 +129,7 @@ function buildRotationCheck({ outbox }: Context): Check {
   return { name: 'Rotation', minutes: 6, probes: [{ expected, requires: 'a working relay', run }] }
 }
 
-function buildRollbackCheck({ stack, programs, outbox }: Context): Check {
+export function buildRollbackCheck({ stack, programs, outbox }: Context): Check {
   async function checkStatus(expectedStatus: string): Promise<void> {
     const status = (await stack.describe())?.StackStatus
     assert(status === expectedStatus, `the stack is ${status} instead of ${expectedStatus}`)
@@ -173,7 +156,7 @@ function buildRollbackCheck({ stack, programs, outbox }: Context): Check {
   return { name: 'Rollback', minutes: 4, probes: [{ expected, requires: 'a working relay', run }] }
 }
 
-function buildPayloadCheck({ outbox }: Context): Check {
+export function buildPayloadCheck({ outbox }: Context): Check {
   async function sendNumber(text: string, noteDifference: NoteDifference): Promise<string> {
     const body = await outbox.receiveEvent('bus', await outbox.write('BusNumber', `'{"number": ${text}}'`))
     const received = /"number": ?([^\s,}]+)/.exec(body)?.[1]
@@ -205,15 +188,13 @@ function buildPayloadCheck({ outbox }: Context): Check {
   }
 }
 
-function buildMaintenanceCheck({ outbox }: Context): Check {
-  const lambda = new LambdaClient({ requestHandler })
-
-  async function invokeCleanup(): Promise<string> {
-    const FunctionName = outbox.getOutput('CleanupFunctionName')
-    const { FunctionError, Payload } = await lambda.send(new InvokeCommand({ FunctionName, Payload: '{}' }))
-    const response = Payload?.transformToString() ?? ''
-    assert(FunctionError === undefined, `the function failed: ${response}`)
-    return response
+export function buildMaintenanceCheck({ outbox }: Context): Check {
+  async function runDoctor(): Promise<string> {
+    const output = await outbox.runCli('doctor')
+    // The CLI may wrap its lines.
+    const isIncomplete = INCOMPLETE_COMPARISON.test(output.replaceAll(/\s+/g, ' '))
+    assert(!isIncomplete, `the schema's definitions weren't compared\n${output}`)
+    return output
   }
 
   async function measureIntervals(): Promise<string> {
@@ -236,8 +217,8 @@ function buildMaintenanceCheck({ outbox }: Context): Check {
     name: 'Maintenance',
     minutes: 1,
     probes: [
-      { expected: 'the cleanup function succeeds', requires, run: invokeCleanup },
-      { expected: '`outbox doctor` passes', requires, run: () => outbox.runCli('doctor') },
+      { expected: 'the cleanup function succeeds', requires, run: () => outbox.invoke('CleanupFunctionName', {}) },
+      { expected: "`outbox doctor` passes and compares the schema's definitions", requires, run: runDoctor },
       { expected: `the relay starts at least every ${MAX_INTERVAL_SECONDS} s`, requires, run: measureIntervals },
     ],
   }

@@ -1,0 +1,164 @@
+// Checks the path from the service's writer through the bus to the consumer with the standard queue.
+import { checkSingleEffects, type Delivery } from '../deployed-service.js'
+import type { Check, NoteDifference } from '../runner.js'
+import { EVENT_TYPES, IDLE_TIMEOUT_SECONDS, type Script } from '../service/contract.js'
+import type { Context } from './context.js'
+import { checkQuickRetries } from './retries.js'
+
+/** The relay's schedule can take two minutes, and a new event source mapping can take a few more to start polling. */
+const WARM_UP_SECONDS = 300
+const WARM_UP_INTERVAL_MS = 20_000
+const DUPLICATE_SECONDS = 180
+/** Five failing messages and five duplicates fill one request to SQS. */
+const PAIR_COUNT = 5
+const MAX_BATCH_ROUNDS = 3
+
+const { healthy, undeclared, unsubscribed } = EVENT_TYPES.bus
+
+export function buildServiceCheck({ outbox, service, slowFailures }: Context): Check {
+  async function write(): Promise<string> {
+    await service.createTables()
+    const [eventId = ''] = await service.write({ eventType: 'Written', label: 'written' })
+    await outbox.receiveEvent('destination', eventId)
+
+    slowFailures.startBlockingKey()
+    return 'the event arrived'
+  }
+
+  // A new rule can miss its first events, so keep writing until one arrives.
+  async function warmUp(): Promise<string> {
+    const startedAtMs = performance.now()
+    let writeCount = 0
+    await outbox.poll("an effect of the service's event", WARM_UP_SECONDS, async () => {
+      if (performance.now() >= startedAtMs + writeCount * WARM_UP_INTERVAL_MS) {
+        writeCount++
+        await service.write({ eventType: undeclared, label: `warm-up-${writeCount}` })
+      }
+      return (await service.listEffects('warm-up'))[0]
+    })
+    return `the first effect came after ${Math.round((performance.now() - startedAtMs) / 1000)} s`
+  }
+
+  return {
+    name: 'Service',
+    minutes: 1,
+    probes: [
+      {
+        expected: 'a function with a `DataApiUser` writes an event in its transaction',
+        requires: 'a working relay',
+        provides: 'a working writer',
+        run: write,
+      },
+      {
+        expected: 'an event from the writer reaches a `ConsumerQueue` through the bus, and its handler commits',
+        requires: 'a working writer',
+        provides: 'a working consumer',
+        run: warmUp,
+      },
+    ],
+  }
+}
+
+/** The probes run one after another because a slow message delays the others in its batch. */
+export function buildConsumerCheck(context: Context): Check {
+  const { service, slowFailures } = context
+
+  async function applyOnce(script: Script): Promise<readonly Delivery[]> {
+    await service.write({ eventType: undeclared, ...script })
+    checkSingleEffects(await service.waitForEffects(script.label, [script.label]))
+    return service.listDeliveries(script.label)
+  }
+
+  async function retryQuickly(noteDifference: NoteDifference): Promise<string> {
+    return checkQuickRetries(await applyOnce({ label: 'retried', fault: 'throw', faultyRuns: 2 }), noteDifference)
+  }
+
+  async function interruptRun(fault: 'idle' | 'slow', subject: string, note: NoteDifference): Promise<string> {
+    const deliveries = await applyOnce({ label: fault, fault })
+    const runCount = await service.countRuns(fault)
+
+    if (runCount === 1) {
+      note({ subject, expected: 'a rollback and another run', seen: 'the first run committed' })
+    }
+    return `one effect (runs of the handler: ${runCount}, deliveries: ${deliveries.length})`
+  }
+
+  async function failPermanently(): Promise<string> {
+    await slowFailures.writePermanentFailure()
+    await service.write({ eventType: healthy, label: 'next' })
+    checkSingleEffects(await service.waitForEffects('next', ['next']))
+    return 'the next event had one effect'
+  }
+
+  const requires = 'a working consumer'
+  return {
+    name: 'Consumer',
+    minutes: 3,
+    probes: [
+      {
+        expected: 'an event has exactly one effect, despite duplicates in a batch with a failed message',
+        requires,
+        run: (note) => sendDuplicates(context, note),
+      },
+      { expected: 'the first two retries come before the visibility timeout', requires, run: retryQuickly },
+      {
+        expected: "a transaction that's idle for too long leaves exactly one effect",
+        requires,
+        run: (note) => interruptRun('idle', `A transaction is idle for more than ${IDLE_TIMEOUT_SECONDS} s.`, note),
+      },
+      {
+        expected: 'a handler that runs too long leaves exactly one effect',
+        requires,
+        run: (note) => interruptRun('slow', "A handler outlasts its function's timeout.", note),
+      },
+      {
+        expected: "an event that fails permanently doesn't stop the next one",
+        requires,
+        provides: 'a permanent failure',
+        run: failPermanently,
+      },
+    ],
+  }
+}
+
+/** Lambda decides which messages share a batch, so this can take multiple rounds. */
+async function sendDuplicates(context: Context, noteDifference: NoteDifference): Promise<string> {
+  for (let round = 1; round <= MAX_BATCH_ROUNDS; round++) {
+    if (await sendMixedMessages(context, `batch-${round}`)) {
+      return 'a duplicate shared a batch with a failed message, and each event had one effect'
+    }
+  }
+
+  const seen = 'no duplicate shared a batch with a failed message'
+  noteDifference({ subject: 'Ten messages reach a queue together.', expected: 'some of them share a batch', seen })
+  return `each event had one effect, but ${seen}`
+}
+
+/** Returns whether a duplicate shared a batch with a failed message. Throws unless each event has one effect. */
+async function sendMixedMessages({ outbox, service }: Context, prefix: string): Promise<boolean> {
+  const original = `${prefix}-original`
+  const failingLabels = Array.from({ length: PAIR_COUNT }, (_, index) => `${prefix}-failing-${index + 1}`)
+
+  // The consumer's rule ignores the failing events, so they reach its queue only together with the duplicates.
+  const failingEvents = failingLabels.map((label) => ({ eventType: unsubscribed, label, fault: 'throw' as const }))
+  const eventIds = await service.write({ eventType: healthy, label: original }, ...failingEvents)
+  const bodies: string[] = []
+  for (const eventId of eventIds) {
+    bodies.push(await outbox.receiveEvent('bus', eventId))
+  }
+  await service.waitForEffects(prefix, [original])
+
+  const [duplicate = '', ...failingBodies] = bodies
+  const messages = failingBodies.flatMap((body) => [body, duplicate])
+  await outbox.sendMessages('consumer', messages)
+  await service.waitForEffects(prefix, failingLabels)
+  const deliveries = await outbox.poll('the end of every batch with a duplicate', DUPLICATE_SECONDS, async () => {
+    const recorded = await service.listDeliveries(prefix)
+    const finished = recorded.filter(({ label, handlingMs }) => label === original && handlingMs !== null)
+    return finished.length > PAIR_COUNT ? recorded : undefined
+  })
+  checkSingleEffects(await service.listEffects(prefix))
+
+  const failedBatches = failingLabels.map((label) => deliveries.find((delivery) => delivery.label === label)?.batch)
+  return deliveries.some(({ label, batch }) => label === original && failedBatches.includes(batch))
+}

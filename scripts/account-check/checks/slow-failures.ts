@@ -1,0 +1,116 @@
+// Collects the results of the failures that earlier checks started.
+import assert from 'node:assert'
+import { checkSingleEffects } from '../deployed-service.js'
+import { formatNotification, parseNotification, type AlarmNotification } from '../notification.js'
+import type { Check, NoteDifference } from '../runner.js'
+import { EVENT_TYPES, VISIBILITY_SECONDS } from '../service/contract.js'
+import { BLOCKED_KEY, PERMANENT_LABEL } from '../slow-failures.js'
+import type { Context } from './context.js'
+
+const READ_SECONDS = 120
+
+export function buildSlowFailuresCheck(context: Context): Check {
+  const { service } = context
+
+  async function countEffects(): Promise<string> {
+    const effects = await service.listEffects('')
+    checkSingleEffects(effects)
+    assert(!effects.includes(PERMANENT_LABEL), 'the event that fails permanently had an effect')
+    return `${effects.length} events had one effect each`
+  }
+
+  return {
+    name: 'Slow failures',
+    minutes: 2,
+    probes: [
+      {
+        expected: 'the event that fails permanently reaches the dead-letter queue',
+        requires: 'a permanent failure',
+        run: (note) => findDeadLetter(context, note),
+      },
+      {
+        expected: '"Dead letters" notifies the alarm topic',
+        requires: 'a permanent failure',
+        run: () => waitForAlarm(context, 'DeadLetterAlarmName'),
+      },
+      {
+        expected: '"Consumer lag" notifies the alarm topic while a key is blocked',
+        requires: 'a blocked key',
+        run: () => waitForAlarm(context, 'LagAlarmName'),
+      },
+      {
+        expected: "the blocked key's events are applied in order after the failure ends",
+        requires: 'a blocked key',
+        run: () => releaseKey(context),
+      },
+      { expected: 'no event has had multiple effects', requires: 'a working consumer', run: countEffects },
+      {
+        expected: '"Missed events" stays OK',
+        requires: 'a working consumer',
+        run: (note) => checkNothingMissed(context, note),
+      },
+    ],
+  }
+}
+
+async function findDeadLetter({ outbox, service, slowFailures }: Context, note: NoteDifference): Promise<string> {
+  await outbox.poll('the dead letter', slowFailures.remainingSeconds, async () => {
+    const bodies = await outbox.peekMessages('deadLetters')
+    return bodies.find((body) => body.includes(slowFailures.permanentEventId))
+  })
+
+  const times = (await service.listDeliveries(PERMANENT_LABEL)).map(({ receivedAtSeconds }) => receivedAtSeconds)
+  assert(times.length > 0, 'the event reached the dead-letter queue without reaching the handler')
+  const seconds = Math.round(Math.max(...times) - Math.min(...times))
+
+  const seen = `${times.length} attempts took ${seconds} s`
+  if (seconds >= VISIBILITY_SECONDS) {
+    note({ subject: 'A handler throws NonRetryableError.', expected: 'the attempts take less than a minute', seen })
+  }
+  return seen
+}
+
+async function waitForAlarm({ outbox, slowFailures }: Context, outputName: string): Promise<string> {
+  const alarmName = outbox.getOutput(outputName)
+  const body = await outbox.poll(`a notification from ${alarmName}`, slowFailures.remainingSeconds, () =>
+    outbox.findMessage('alarm', (text) => {
+      const { AlarmName, NewStateValue } = parseNotification(text)
+      return AlarmName === alarmName && NewStateValue === 'ALARM'
+    }),
+  )
+  return formatNotification(parseNotification(body))
+}
+
+async function releaseKey({ service, slowFailures }: Context): Promise<string> {
+  const earlyEffects = await service.listEffects(BLOCKED_KEY)
+  await service.releaseBlockedEvents()
+  assert(earlyEffects.length === 0, `these events overtook the failing one: ${earlyEffects.join(', ')}`)
+
+  // The subscription's new filter might have dropped any of the earlier events, so wait for one that's written now.
+  const event = { eventType: EVENT_TYPES.topic.undeclared, orderingKey: BLOCKED_KEY, label: `${BLOCKED_KEY}-last` }
+  await service.write(event)
+  const effects = await service.waitForEffects(BLOCKED_KEY, [event.label])
+
+  const expectedEffects = [...slowFailures.blockedLabels, event.label].filter((label) => effects.includes(label))
+  const isInOrder = effects.join() === expectedEffects.join()
+  assert(isInOrder && effects[0]?.includes('failing') === true, `the effects were ${effects.join(', ')}`)
+  return `the effects were ${effects.join(', ')}`
+}
+
+async function checkNothingMissed({ outbox }: Context, noteDifference: NoteDifference): Promise<string> {
+  const messages = await outbox.poll('the notifications', READ_SECONDS, () => outbox.drainMessages('alarm'))
+  const notifications = messages.map(({ body }) => parseNotification(body))
+  const isAboutMissedEvents = ({ AlarmName }: AlarmNotification): boolean => AlarmName.includes('MissedEventsAlarm')
+
+  const changes = notifications.filter(isAboutMissedEvents)
+  const alarms = changes.filter(({ NewStateValue }) => NewStateValue === 'ALARM')
+  assert(alarms.length === 0, alarms.map(formatNotification).join('\n'))
+
+  // An alarm can leave its initial state before the queue has subscribed, so silence doesn't prove a fault.
+  if (changes.length === 0) {
+    const seen = 'no notification'
+    noteDifference({ subject: '"Missed events" gets its first data point.', expected: 'a change to OK', seen })
+    return seen
+  }
+  return changes.map(formatNotification).join('\n')
+}

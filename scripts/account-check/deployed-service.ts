@@ -1,0 +1,100 @@
+import assert from 'node:assert'
+import type { DeployedOutbox } from './deployed-outbox.js'
+import { SCHEMA_SQL, type ScriptedEvent, type WriterRequest, type WrittenTransaction } from './service/contract.js'
+
+/** This allows for a throttled invocation, and for a new permission that takes a moment to apply. */
+const CALL_SECONDS = 120
+/** This covers a gap between the relay's runs, or the three minutes for which the Data API can hold a lock. */
+const EFFECT_SECONDS = 300
+
+/** One message in one invocation of a consumer. */
+export interface Delivery {
+  readonly batch: string
+  readonly label: string
+  readonly receiveCount: number
+  readonly receivedAtSeconds: number
+  /** The batch's duration divided by its size. It's null until the batch ends, or if the batch ran out of time. */
+  readonly handlingMs: number | null
+}
+
+/** Invokes the service's writer and reads what its consumers did. Methods select events by their labels' prefix. */
+export class DeployedService {
+  readonly #outbox: DeployedOutbox
+
+  constructor(outbox: DeployedOutbox) {
+    this.#outbox = outbox
+  }
+
+  async createTables(): Promise<void> {
+    for (const sql of SCHEMA_SQL) {
+      await this.#execute(sql)
+    }
+  }
+
+  async invokeWriter<Response>(request: WriterRequest): Promise<Response> {
+    return JSON.parse(await this.#outbox.invoke('WriterFunctionName', request)) as Response
+  }
+
+  /** Writes the events in one transaction and returns their IDs. Their idempotency keys make it safe to retry. */
+  async write(...events: readonly ScriptedEvent[]): Promise<readonly string[]> {
+    const transactions = [events.map((event) => ({ ...event, idempotencyKey: event.label }))]
+    const [transaction] = await this.#outbox.poll('a successful write', CALL_SECONDS, () =>
+      this.invokeWriter<WrittenTransaction[]>({ action: 'write', transactions, intervalMs: 0 }),
+    )
+    assert(transaction?.eventIds.length === events.length, `the writer returned ${JSON.stringify(transaction)}`)
+    return transaction.eventIds
+  }
+
+  /** Ends the `blocked` fault. */
+  async releaseBlockedEvents(): Promise<void> {
+    await this.#execute('INSERT INTO releases VALUES (now())')
+  }
+
+  /** Returns the label of each effect, in the order of the effects. */
+  listEffects(prefix: string): Promise<readonly string[]> {
+    return this.#list('label ORDER BY position', 'effects', prefix)
+  }
+
+  /** Waits until every one of the events has had an effect. */
+  async waitForEffects(prefix: string, labels: readonly string[]): Promise<readonly string[]> {
+    return this.#outbox.poll(`an effect of ${labels.join(', ')}`, EFFECT_SECONDS, async () => {
+      const effects = await this.listEffects(prefix)
+      return labels.every((label) => effects.includes(label)) ? effects : undefined
+    })
+  }
+
+  /** Returns how often the handler ran for events with a temporary fault. */
+  async countRuns(prefix: string): Promise<number> {
+    return (await this.#list('label', 'runs', prefix)).length
+  }
+
+  listDeliveries(prefix: string): Promise<readonly Delivery[]> {
+    const delivery = `json_build_object(
+      'batch', batch,
+      'label', label,
+      'receiveCount', receive_count,
+      'receivedAtSeconds', extract(epoch FROM received_at),
+      'handlingMs', handling_ms
+    )`
+    return this.#list(`${delivery} ORDER BY received_at`, 'deliveries', prefix)
+  }
+
+  async #list<Item>(expression: string, table: string, prefix: string): Promise<readonly Item[]> {
+    const sql = `SELECT COALESCE(json_agg(${expression})::text, '[]') FROM ${table} WHERE label LIKE '${prefix}%'`
+    const json = await this.#outbox.poll(`the rows of ${table}`, CALL_SECONDS, () => this.#outbox.query(sql))
+    return JSON.parse(json) as Item[]
+  }
+
+  async #execute(sql: string): Promise<void> {
+    await this.#outbox.poll(sql, CALL_SECONDS, async () => {
+      await this.#outbox.query(sql)
+      return true
+    })
+  }
+}
+
+/** Throws if a label occurs more than once. */
+export function checkSingleEffects(effects: readonly string[]): void {
+  const repeatedLabels = new Set(effects.filter((label, index) => effects.indexOf(label) !== index))
+  assert(repeatedLabels.size === 0, `these events had multiple effects: ${[...repeatedLabels].join(', ')}`)
+}

@@ -1,0 +1,78 @@
+// What the service's functions, their template and the checks agree on.
+
+/**
+ * Each consumer declares only its `healthy` type in `alarms.consumers`. An event that's meant to fail, wait or warm up
+ * must use another type, or it would count as missed.
+ */
+export const EVENT_TYPES = {
+  bus: { healthy: 'BusOrder', undeclared: 'BusDrill', unsubscribed: 'BusCopy' },
+  topic: { healthy: 'TopicOrder', undeclared: 'TopicDrill' },
+} as const
+
+export const ROLES = { writer: 'check_writer', consumer: 'check_consumer' } as const
+
+/** The environment variable that contains a consumer's inbox name. */
+export const CONSUMER_VARIABLE = 'CONSUMER_NAME'
+
+export const CONSUMER_TIMEOUT_SECONDS = 20
+/** The `timeout` of the consumers' database user. */
+export const IDLE_TIMEOUT_SECONDS = 5
+export const VISIBILITY_SECONDS = 60
+
+/**
+ * - `throw` and `permanent` throw an ordinary error and a `NonRetryableError`.
+ * - `idle` leaves the transaction idle for longer than the database user's timeout.
+ * - `slow` keeps running statements until the function runs out of time.
+ * - `blocked` throws until the `releases` table has a row.
+ */
+export type Fault = 'throw' | 'permanent' | 'idle' | 'slow' | 'blocked'
+
+/** An event's payload, which tells the consumer what to do. */
+export interface Script {
+  /** Identifies the event in the service's tables. */
+  readonly label: string
+  readonly fault?: Fault
+  /** How many of the handler's runs have a `throw`, `idle` or `slow` fault. The default is 1. */
+  readonly faultyRuns?: number
+}
+
+export interface ScriptedEvent extends Script {
+  readonly eventType: string
+  readonly orderingKey?: string
+  readonly idempotencyKey?: string
+}
+
+export interface WriteRequest {
+  readonly action: 'write'
+  readonly transactions: readonly (readonly ScriptedEvent[])[]
+  /** The average time between the starts of two transactions. */
+  readonly intervalMs: number
+}
+
+export interface WrittenTransaction {
+  readonly eventIds: readonly string[]
+  readonly startedAtMs: number
+  readonly committedAtMs: number
+}
+
+export type CallTimes = Readonly<Record<'smallStatement' | 'paddedStatement' | 'begin' | 'commit', number[]>>
+
+export type WriterRequest = WriteRequest | { readonly action: 'timeCalls' }
+
+/** The service's migration. Every statement is safe to repeat. */
+export const SCHEMA_SQL: readonly string[] = [
+  'CREATE TABLE IF NOT EXISTS orders (label text NOT NULL)',
+  'CREATE TABLE IF NOT EXISTS effects (position bigint GENERATED ALWAYS AS IDENTITY, label text NOT NULL)',
+  'CREATE TABLE IF NOT EXISTS runs (label text NOT NULL)',
+  'CREATE TABLE IF NOT EXISTS releases (released_at timestamptz NOT NULL)',
+  `CREATE TABLE IF NOT EXISTS deliveries (
+    batch text NOT NULL,
+    label text NOT NULL,
+    receive_count integer NOT NULL,
+    received_at timestamptz NOT NULL DEFAULT now(),
+    handling_ms double precision
+  )`,
+  `GRANT INSERT ON orders TO ${ROLES.writer}`,
+  `GRANT outbox_writer TO ${ROLES.writer}`,
+  `GRANT SELECT, INSERT, UPDATE ON effects, runs, releases, deliveries TO ${ROLES.consumer}`,
+]
