@@ -6,6 +6,7 @@ import { SCHEMA_SQL, type ScriptedEvent, type WriterRequest, type WrittenTransac
 const CALL_SECONDS = 120
 /** This covers a gap between the relay's runs, or the three minutes for which the Data API can hold a lock. */
 const EFFECT_SECONDS = 300
+const WARM_UP_INTERVAL_MS = 20_000
 
 /** One message in one invocation of a consumer. */
 export interface Delivery {
@@ -15,6 +16,14 @@ export interface Delivery {
   readonly receivedAtSeconds: number
   /** The batch's duration divided by its size. It's null until the batch ends, or if the batch ran out of time. */
   readonly handlingMs: number | null
+}
+
+interface WarmUp {
+  readonly description: string
+  readonly seconds: number
+  /** Writes the event with this number. */
+  write(number: number): Promise<unknown>
+  listArrivals(): Promise<readonly unknown[]>
 }
 
 /** Invokes the service's writer and reads what its consumers did. Methods select events by their labels' prefix. */
@@ -43,6 +52,21 @@ export class DeployedService {
     )
     assert(transaction?.eventIds.length === events.length, `the writer returned ${JSON.stringify(transaction)}`)
     return transaction.eventIds
+  }
+
+  /** Keeps writing until an event arrives, because a new rule or filter can drop events. Returns the seconds taken. */
+  async warmUp(warmUp: WarmUp): Promise<number> {
+    const startedAtMs = performance.now()
+    let writeCount = 0
+
+    await this.#outbox.poll(warmUp.description, warmUp.seconds, async () => {
+      if (performance.now() >= startedAtMs + writeCount * WARM_UP_INTERVAL_MS) {
+        writeCount++
+        await warmUp.write(writeCount)
+      }
+      return (await warmUp.listArrivals())[0]
+    })
+    return Math.round((performance.now() - startedAtMs) / 1000)
   }
 
   /** Ends the `blocked` fault. */

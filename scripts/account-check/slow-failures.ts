@@ -1,11 +1,9 @@
 import assert from 'node:assert'
-import type { DeployedOutbox } from './deployed-outbox.js'
 import type { DeployedService } from './deployed-service.js'
 import { EVENT_TYPES, type Script } from './service/contract.js'
 
 /** SNS can take this long to apply a subscription's filter. Until then, it may drop events. */
 const FILTER_SECONDS = 900
-const WARM_UP_INTERVAL_MS = 20_000
 /** SQS metrics arrive minutes late, and the lag alarm needs three minutes above its one-minute threshold. */
 const ALARM_SECONDS = 900
 /** Even after the deadline, a check needs time to read the notifications that have already arrived. */
@@ -17,7 +15,6 @@ export const PERMANENT_LABEL = 'permanent'
 
 /** The failures that take minutes to reach an alarm. They start early and last while other checks run. */
 export class SlowFailures {
-  readonly #outbox: DeployedOutbox
   readonly #service: DeployedService
   #filterDeadlineMs = Infinity
   #alarmDeadlineMs = 0
@@ -26,8 +23,7 @@ export class SlowFailures {
   readonly blockedLabels: string[] = []
   permanentEventId = ''
 
-  constructor(outbox: DeployedOutbox, service: DeployedService) {
-    this.#outbox = outbox
+  constructor(service: DeployedService) {
     this.#service = service
   }
 
@@ -63,18 +59,13 @@ export class SlowFailures {
   }
 
   async #blockKey(): Promise<number> {
-    const startedAtMs = performance.now()
-
     // Whichever event passes the filter first blocks the key. The extra minutes allow for the relay's schedule.
-    let writeCount = 0
-    await this.#outbox.poll('an event from the topic', FILTER_SECONDS + 120, async () => {
-      if (performance.now() >= startedAtMs + writeCount * WARM_UP_INTERVAL_MS) {
-        writeCount++
-        await this.#writeToBlockedKey({ label: `${BLOCKED_KEY}-failing-${writeCount}`, fault: 'blocked' })
-      }
-      return (await this.#service.listDeliveries(BLOCKED_KEY))[0]
+    const seconds = await this.#service.warmUp({
+      description: 'an event from the topic',
+      seconds: FILTER_SECONDS + 120,
+      write: (number) => this.#writeToBlockedKey({ label: `${BLOCKED_KEY}-failing-${number}`, fault: 'blocked' }),
+      listArrivals: () => this.#service.listDeliveries(BLOCKED_KEY),
     })
-    const seconds = Math.round((performance.now() - startedAtMs) / 1000)
 
     // SQS might omit a failing message from its age metric, so the alarm needs messages that wait behind it.
     await this.#writeToBlockedKey({ label: `${BLOCKED_KEY}-waiting-1` })

@@ -34,7 +34,7 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
     // This is the shortest period that a deployment allows.
     alarms: { consumers: DECLARED_CONSUMERS, missedAfterSeconds: 900 },
     routes: [
-      { eventType: 'Topic*', to: 'topic' },
+      { eventType: 'Topic*', to: 'topic', onFailure: 'block' },
       { eventType: 'Bus*', to: isFailing ? 'events' : 'bus' },
       { eventType: '*', to: isFailing ? 'bus' : 'events' },
     ],

@@ -23,7 +23,7 @@ import { buildTimingsCheck } from './timings.js'
 export function buildChecks(stack: ThrowawayStack, programs: Programs, signal: AbortSignal): readonly Check[] {
   const outbox = new DeployedOutbox(programs, signal)
   const service = new DeployedService(outbox)
-  const context = { stack, programs, outbox, service, slowFailures: new SlowFailures(outbox, service) }
+  const context = { stack, programs, outbox, service, slowFailures: new SlowFailures(service) }
 
   return [
     buildDeploymentCheck(context),

@@ -7,7 +7,6 @@ import { checkQuickRetries } from './retries.js'
 
 /** The relay's schedule can take two minutes, and a new event source mapping can take a few more to start polling. */
 const WARM_UP_SECONDS = 300
-const WARM_UP_INTERVAL_MS = 20_000
 const DUPLICATE_SECONDS = 180
 /** Five failing messages and five duplicates fill one request to SQS. */
 const PAIR_COUNT = 5
@@ -25,18 +24,14 @@ export function buildServiceCheck({ outbox, service, slowFailures }: Context): C
     return 'the event arrived'
   }
 
-  // A new rule can miss its first events, so keep writing until one arrives.
   async function warmUp(): Promise<string> {
-    const startedAtMs = performance.now()
-    let writeCount = 0
-    await outbox.poll("an effect of the service's event", WARM_UP_SECONDS, async () => {
-      if (performance.now() >= startedAtMs + writeCount * WARM_UP_INTERVAL_MS) {
-        writeCount++
-        await service.write({ eventType: undeclared, label: `warm-up-${writeCount}` })
-      }
-      return (await service.listEffects('warm-up'))[0]
+    const seconds = await service.warmUp({
+      description: "an effect of the service's event",
+      seconds: WARM_UP_SECONDS,
+      write: (number) => service.write({ eventType: undeclared, label: `warm-up-${number}` }),
+      listArrivals: () => service.listEffects('warm-up'),
     })
-    return `the first effect came after ${Math.round((performance.now() - startedAtMs) / 1000)} s`
+    return `the first effect came after ${seconds} s`
   }
 
   return {

@@ -27,7 +27,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     const { account, expectUnchanged } = await setUpAccount(context)
 
     const command = account.start()
-    await account.superviseAlarms(command)
+    await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
@@ -54,7 +54,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     const { account } = await setUpAccount(context)
 
     const command = account.start(['short-missed-after'])
-    await account.superviseAlarms(command)
+    await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
@@ -68,7 +68,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     const { account, expectUnchanged } = await setUpAccount(context, 'ignored')
 
     const command = account.start(['silent-alarms', 'unrestored-routes'])
-    await account.superviseAlarms(command)
+    await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
@@ -96,7 +96,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     const { account, expectUnchanged } = await setUpAccount(context)
 
     const command = account.start(['disabled-schedules'])
-    await account.superviseAlarms(command)
+    await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
@@ -119,7 +119,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     }
 
     const command = account.start(['applied-duplicates', 'unordered-queue', 'slow-retries', 'short-missed-after'])
-    await account.superviseAlarms(command)
+    await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()

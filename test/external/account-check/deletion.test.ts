@@ -64,7 +64,7 @@ describe('the account check', () => {
   it('deletes the stack after repeated Ctrl-C during the update', async (context) => {
     const { account, expectUnchanged } = await setUpAccount(context)
     const command = account.start()
-    await account.superviseAlarms(command, 'Rollback: started')
+    await account.supervise(command, 'Rollback: started')
     await account.waitFor(command, hasStatus(account, 'UPDATE_IN_PROGRESS'))
 
     command.signal('SIGINT')

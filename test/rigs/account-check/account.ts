@@ -15,7 +15,7 @@ import { openSite, type Site } from '../deploy-check/site.js'
 import { AlarmEvaluator } from './alarms.js'
 import { startCommand, type Command } from './command.js'
 import { startProxy, type Proxy } from './proxy.js'
-import { EMULATION, runRotationSteps, sendExpiryRequest } from './substitutes.js'
+import { EMULATION, enableFifoTopic, runRotationSteps, sendExpiryRequest } from './substitutes.js'
 
 const WAIT_SECONDS = 2400
 const ALARM_INTERVAL_MS = 10_000
@@ -42,8 +42,8 @@ export interface EmulatedAccount {
   start(faults?: readonly TemplateFault[]): Command
   /** Waits until the condition holds. Throws if the command ends first. */
   waitFor(command: Command, condition: () => boolean | Promise<boolean>): Promise<void>
-  /** Evaluates the alarms from the end of the deployment until the command prints `lastLine`. */
-  superviseAlarms(command: Command, lastLine?: string): Promise<void>
+  /** Repairs the FIFO topic, and then evaluates the alarms until the command prints `lastLine`. */
+  supervise(command: Command, lastLine?: string): Promise<void>
   /** Returns the stacks that haven't been deleted, apart from the bootstrap stack. */
   listStacks(): Promise<readonly Stack[]>
   sendExpiryRequest(): Promise<void>
@@ -106,8 +106,9 @@ export async function openEmulatedAccount(options: EmulatedAccountOptions): Prom
       })
       return command
     },
-    async superviseAlarms(command, lastLine = 'Maintenance: ') {
+    async supervise(command, lastLine = 'Maintenance: ') {
       const alarms = new AlarmEvaluator(site.endpoint, lambda, new SQSClient(clientOptions))
+      await waitFor(command, () => enableFifoTopic(site.endpoint))
       await waitFor(command, () => command.output().includes('Deployment: passed'))
 
       let nextEvaluationMs = 0

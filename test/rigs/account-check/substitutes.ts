@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { DeleteStackCommand, type CloudFormationClient, type DeleteStackInput } from '@aws-sdk/client-cloudformation'
 import { InvokeCommand, type LambdaClient } from '@aws-sdk/client-lambda'
 import { GetScheduleCommand, ListSchedulesCommand, type SchedulerClient } from '@aws-sdk/client-scheduler'
-import { getFunctionName } from './ministack-api.js'
+import { callQuery, getFunctionName } from './ministack-api.js'
 
 /** The report repeats this text. */
 export const EMULATION =
@@ -21,6 +21,22 @@ export async function runRotationSteps(lambda: LambdaClient, SecretId: string): 
     )
     assert(FunctionError === undefined, `${Step} failed: ${Payload?.transformToString()}`)
   }
+}
+
+/**
+ * MiniStack's CloudFormation ignores `FifoTopic`, so the topic would drop each message's group. Returns whether the
+ * topic exists yet.
+ */
+export async function enableFifoTopic(endpoint: string): Promise<boolean> {
+  const topics = await callQuery(endpoint, 'sns', { Action: 'ListTopics' })
+  const TopicArn = /<TopicArn>([^<]+\.fifo)</.exec(topics)?.[1]
+  if (TopicArn === undefined) {
+    return false
+  }
+
+  const attribute = { AttributeName: 'FifoTopic', AttributeValue: 'true' }
+  await callQuery(endpoint, 'sns', { Action: 'SetTopicAttributes', TopicArn, ...attribute })
+  return true
 }
 
 /** Sends the request that's stored in the expiry schedule, because MiniStack can't call CloudFormation from one. */
