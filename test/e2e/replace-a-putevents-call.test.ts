@@ -105,7 +105,11 @@ test("the guide's service sends the same events as before, and its handler appli
 
 describe("the guide's tests pass", () => {
   test('with the cloudevents format', async () => {
-    const tests = replaceOnce(guideFiles['orders.test.js'], "format: 'raw',", '')
+    const tests = replaceOnce(
+      replaceOnce(guideFiles['orders.test.js'], "format: 'raw',", ''),
+      'resources: [crypto.randomUUID()]',
+      'detail: { ...event.detail, id: crypto.randomUUID() }',
+    )
     const detailConsumer = replaceOnce(consumer, 'inbox.handle(ids,', 'inbox.handle(event.detail,')
 
     const report = await runProjectTests(folder, {

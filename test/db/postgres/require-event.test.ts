@@ -2,8 +2,13 @@
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
+import { drizzle } from 'drizzle-orm/aws-data-api/pg'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { createOutbox as createDataApiOutbox, type NewEvent } from '../../../src/client/drivers/data-api.js'
+import {
+  createOutbox as createDataApiOutbox,
+  createRdsDataClient,
+  type NewEvent,
+} from '../../../src/client/drivers/data-api.js'
 import { createOutbox as createPgOutbox } from '../../../src/client/drivers/pg.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { blocksBelow } from '../../support/commands/manual-steps.js'
@@ -382,6 +387,37 @@ describe('the installed trigger', () => {
     await service.query(payOrder(id))
 
     await expect(service.query(quoteGuide('SET CONSTRAINTS require_event IMMEDIATE'))).rejects.toThrow(id)
+  })
+
+  test('shows its message to Drizzle on the Data API if the transaction ends with the check', async () => {
+    const id = await placeOrder()
+    await owner.query(ENFORCE_SQL)
+    const client = createRdsDataClient(api.clientConfig)
+    onTestFinished(() => client.destroy())
+    const { resourceArn, database } = api
+    const db = drizzle({ client, resourceArn, database, secretArn: api.secretFor(users.service) })
+
+    const result = db.transaction(async (tx) => {
+      await tx.execute(payOrder(id))
+      await tx.execute(quoteGuide('SET CONSTRAINTS require_event IMMEDIATE'))
+    })
+
+    await expect(result).rejects.toMatchObject({ cause: { message: expect.stringContaining(id) } })
+  })
+
+  test('accepts only a prefixed aggregate ID if its expression has the prefix', async () => {
+    const id = await placeOrder()
+    const expression = quoteGuide("'order-' || COALESCE(NEW.id, OLD.id)")
+    await reinstallTrigger(REQUIRE_EVENT_SQL.replace('COALESCE(NEW.id, OLD.id)', expression))
+    await owner.query(ENFORCE_SQL)
+    const payWithEventFor = (aggregateId: string) =>
+      withPg(async (tx) => {
+        await tx.execute(payOrder(id))
+        await tx.write(buildEvent(aggregateId))
+      })
+
+    await expect(payWithEventFor(id)).rejects.toThrow(`order-${id}`)
+    await expect(payWithEventFor(`order-${id}`)).resolves.toBeUndefined()
   })
 
   test("doesn't accept another kind of aggregate's event if its query includes the type", async () => {
