@@ -192,6 +192,7 @@ describe('the installation name', () => {
   it.each([
     { path: 'Pipeline/Prod/Shop', stackName: undefined, isShared: false },
     { path: 'Pipeline/Prod/Shop', stackName: 'shop-prod', isShared: false },
+    { path: 'OrdersPipeline/Prod/OrderStack', stackName: undefined, isShared: false },
     { path: 'Prod/backend/shop', stackName: undefined, isShared: false },
     { path: 'OrderService', stackName: 'orderservice', isShared: false },
     { path: 'ShopProd', stackName: 'shop-prod', isShared: false },
@@ -204,7 +205,7 @@ describe('the installation name', () => {
     const ids = path.split('/')
     let scope: Construct = temporaryApp()
     for (const id of ids.slice(0, -1)) {
-      const Scope = { Pipeline: Stack, Prod: Stage }[id] ?? Construct
+      const Scope = { Pipeline: Stack, OrdersPipeline: Stack, Prod: Stage }[id] ?? Construct
       scope = new Scope(scope, id)
     }
     const stack = new Stack(scope, ids.at(-1), { env, stackName })
