@@ -168,6 +168,35 @@ test('a widened inbox key fails doctor but not a migration, and the fix also wor
   expect((await doctor(schema)).code).toBe(0)
 })
 
+test.runIf(isMysql)("an inbox's fixes spare IDs that differ in case if its collation is restored first", async () => {
+  const schema = await install()
+  const table = `${schema}.inbox_events`
+  await admin.query(
+    `ALTER TABLE ${table} DROP PRIMARY KEY, CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci`,
+  )
+  await admin.query(
+    `INSERT INTO ${table} (consumer, event_id, handled_at) VALUES ('stock', 'aB', '2026-01-01'), ('stock', 'Ab', '2026-01-02')`,
+  )
+
+  const { text, help } = await checkSchema(schema)
+  await follow(schema, text)
+  await follow(schema, help)
+
+  expect(help).toMatch(/^first .* restore any inbox collation/)
+  expect(await admin.query(`SELECT event_id FROM ${table}`)).toHaveLength(2)
+  expect(await checkSchema(schema)).toEqual(HEALTHY)
+})
+
+test.runIf(isMysql)("a column's fix keeps it case-sensitive in a table whose default collation isn't", async () => {
+  const schema = await install()
+  await admin.query(`ALTER TABLE ${schema}.inbox_events
+    DEFAULT COLLATE utf8mb4_unicode_ci, MODIFY event_id VARCHAR(191) COLLATE utf8mb4_bin NOT NULL`)
+
+  await follow(schema, (await checkSchema(schema)).text)
+
+  expect(await checkSchema(schema)).toEqual(HEALTHY)
+})
+
 test('doctor says that a partitioned inbox must be replaced before its key can be restored', async () => {
   const schema = await install()
   const table = `${schema}.inbox_events`

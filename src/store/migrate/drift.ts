@@ -179,7 +179,10 @@ function describeDrift(
   return [...describeKeys(target, inbox, installed), ...groupChanges(changes).map(describeGroup)]
 }
 
-const INBOX_KEY_PRECAUTION = 'stop the consumers and note any duplicate inbox records, which the fix deletes'
+/** If the collation ignores case, the fix would delete the record of a different event as a duplicate. */
+const INBOX_KEY_PRECAUTION =
+  'stop the consumers, restore any inbox collation that outbox doctor reports, and note any duplicate inbox records, ' +
+  'which the fix deletes'
 
 function describeKeys(
   { context, engine, statements }: MigrationTarget,

@@ -12,7 +12,7 @@ import { readDefinitions } from './definitions.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'
 import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
-import { indexStatements, requiredState, restoreColumn } from './repairs.js'
+import { COLLATION, indexStatements, requiredState, restoreColumn } from './repairs.js'
 import { splitStatements, withInstalledNames } from './routine-text.js'
 import { inSchema, openSession, recordFiles, resetSession, script } from './script.js'
 import { requireSettings } from './settings.js'
@@ -20,7 +20,6 @@ import { quotedSchema } from './sql-name.js'
 import { dropServiceLogin, makeServiceLogin } from './service-login.js'
 import { checkUser, makeUsers } from './users.js'
 
-const COLLATION = 'utf8mb4_0900_bin'
 const LOCK_WAIT_TIMEOUT = 1205
 const MAX_INDEX_ATTEMPTS = 5
 /**
