@@ -1,6 +1,15 @@
-import { Aspects, CfnParameter, DefaultTokenResolver, Reference, Size, StringConcat, Tokenization } from 'aws-cdk-lib'
+import {
+  Aspects,
+  CfnParameter,
+  DefaultTokenResolver,
+  NestedStack,
+  Reference,
+  Size,
+  StringConcat,
+  Tokenization,
+} from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
-import { type CfnFunction, type Function as LambdaFunction, LayerVersion } from 'aws-cdk-lib/aws-lambda'
+import { CfnFunction, type Function as LambdaFunction, LayerVersion } from 'aws-cdk-lib/aws-lambda'
 import { Construct } from 'constructs'
 import { expect, test, vi } from 'vitest'
 import { resolveTiming } from '../../lib/construct/timing.js'
@@ -115,6 +124,19 @@ test("the helper function's environment has no CDK reference to the helper, whic
   const targets = references.map(({ target }) => target.node.path)
   expect(targets).toContain('shop/Outbox/Users/Relay/Resource')
   expect(targets).not.toContain(helper.node.path)
+})
+
+test("a copy of the relay's environment in a nested stack can refer to the helper function", () => {
+  const stack = otherStack()
+  const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, {}))
+  const { environment, role } = outbox.relayFunction.node.defaultChild as CfnFunction
+  const nested = new NestedStack(stack, 'Nested')
+  new CfnFunction(nested, 'Copy', { code: { zipFile: '' }, role, environment })
+
+  const template = Template.fromStack(nested)
+
+  const { Ref } = getFunctionProperties(template, 'Copy').Environment.Variables.OUTBOX_HELPER_FUNCTION
+  expect(Object.keys(template.findParameters('*'))).toContain(Ref)
 })
 
 test.each([
