@@ -1,4 +1,5 @@
 import assert from 'node:assert'
+import { getFailureMessage } from '../support/failure.js'
 import type { DeployedOutbox } from './deployed-outbox.js'
 import { SCHEMA_SQL, type ScriptedEvent, type WriterRequest, type WrittenTransaction } from './service/contract.js'
 
@@ -18,9 +19,13 @@ export interface Delivery {
   readonly handlingMs: number | null
 }
 
-interface WarmUp {
+interface Wait {
   readonly description: string
+  readonly prefix: string
   readonly seconds: number
+}
+
+interface WarmUp extends Wait {
   /** Writes the event with this number. */
   write(number: number): Promise<unknown>
   listArrivals(): Promise<readonly unknown[]>
@@ -59,7 +64,7 @@ export class DeployedService {
     const startedAtMs = performance.now()
     let writeCount = 0
 
-    await this.#outbox.poll(warmUp.description, warmUp.seconds, async () => {
+    await this.#pollConsumer(warmUp, async () => {
       if (performance.now() >= startedAtMs + writeCount * WARM_UP_INTERVAL_MS) {
         writeCount++
         await warmUp.write(writeCount)
@@ -81,7 +86,8 @@ export class DeployedService {
 
   /** Waits until every one of the events has had an effect. */
   async waitForEffects(prefix: string, labels: readonly string[]): Promise<readonly string[]> {
-    return this.#outbox.poll(`an effect of ${labels.join(', ')}`, EFFECT_SECONDS, async () => {
+    const wait = { description: `an effect of ${labels.join(', ')}`, prefix, seconds: EFFECT_SECONDS }
+    return this.#pollConsumer(wait, async () => {
       const effects = await this.listEffects(prefix)
       return labels.every((label) => effects.includes(label)) ? effects : undefined
     })
@@ -101,6 +107,23 @@ export class DeployedService {
       'handlingMs', handling_ms
     )`
     return this.#list(`${delivery} ORDER BY received_at`, 'deliveries', prefix)
+  }
+
+  /** On a timeout, adds what the consumer saw, which tells a missing delivery from a failing handler. */
+  async #pollConsumer<Found>(
+    { description, prefix, seconds }: Wait,
+    read: () => Promise<Found | undefined>,
+  ): Promise<Found> {
+    try {
+      return await this.#outbox.poll(description, seconds, read)
+    } catch (error) {
+      const deliveries = await this.listDeliveries(prefix)
+      const receives = deliveries.map(({ label, receiveCount }) => `${label} (receive ${receiveCount})`)
+      const failures = await this.#list<string>("DISTINCT label || ': ' || error", 'failures', prefix)
+
+      const lines = [getFailureMessage(error), `Recorded deliveries: ${receives.join(', ') || 'none'}`, ...failures]
+      throw new Error(lines.join('\n'), { cause: error })
+    }
   }
 
   async #list<Item>(expression: string, table: string, prefix: string): Promise<readonly Item[]> {

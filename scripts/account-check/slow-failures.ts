@@ -62,6 +62,7 @@ export class SlowFailures {
     // Whichever event passes the filter first blocks the key. The extra minutes allow for the relay's schedule.
     const seconds = await this.#service.warmUp({
       description: 'an event from the topic',
+      prefix: BLOCKED_KEY,
       seconds: FILTER_SECONDS + 120,
       write: (number) => this.#writeToBlockedKey({ label: `${BLOCKED_KEY}-failing-${number}`, fault: 'blocked' }),
       listArrivals: () => this.#service.listDeliveries(BLOCKED_KEY),

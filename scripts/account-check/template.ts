@@ -11,7 +11,8 @@ import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { DATABASE, FAILING_RESOURCE, type Plan } from './plan.js'
-import { addService, DECLARED_CONSUMERS } from './service/template.js'
+import { DECLARED_CONSUMERS } from './service/contract.js'
+import { addService } from './service/template.js'
 
 /** The `failing` variant swaps the routes and then fails, so CloudFormation must roll the routes back. */
 export type Variant = 'working' | 'failing'

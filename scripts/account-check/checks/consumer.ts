@@ -27,6 +27,7 @@ export function buildServiceCheck({ outbox, service, slowFailures }: Context): C
   async function warmUp(): Promise<string> {
     const seconds = await service.warmUp({
       description: "an effect of the service's event",
+      prefix: 'warm-up',
       seconds: WARM_UP_SECONDS,
       write: (number) => service.write({ eventType: undeclared, label: `warm-up-${number}` }),
       listArrivals: () => service.listEffects('warm-up'),

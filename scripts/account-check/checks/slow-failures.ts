@@ -1,9 +1,10 @@
 // Collects the results of the failures that earlier checks started.
 import assert from 'node:assert'
+import type { DeployedOutbox } from '../deployed-outbox.js'
 import { checkSingleEffects } from '../deployed-service.js'
 import { formatNotification, parseNotification, type AlarmNotification } from '../notification.js'
 import type { Check, NoteDifference } from '../runner.js'
-import { EVENT_TYPES, VISIBILITY_SECONDS } from '../service/contract.js'
+import { DECLARED_CONSUMERS, EVENT_TYPES, VISIBILITY_SECONDS } from '../service/contract.js'
 import { BLOCKED_KEY, PERMANENT_LABEL } from '../slow-failures.js'
 import type { Context } from './context.js'
 
@@ -47,7 +48,12 @@ export function buildSlowFailuresCheck(context: Context): Check {
       {
         expected: '"Missed events" stays OK',
         requires: 'a working consumer',
-        run: (note) => checkNothingMissed(context, note),
+        run: () => checkNothingMissed(context),
+      },
+      {
+        expected: 'a list of the alarms that fired, for us to review',
+        requires: 'a deployed stack',
+        run: () => listFiredAlarms(context),
       },
     ],
   }
@@ -91,26 +97,42 @@ async function releaseKey({ service, slowFailures }: Context): Promise<string> {
   await service.write(event)
   const effects = await service.waitForEffects(BLOCKED_KEY, [event.label])
 
-  const expectedEffects = [...slowFailures.blockedLabels, event.label].filter((label) => effects.includes(label))
-  const isInOrder = effects.join() === expectedEffects.join()
-  assert(isInOrder && effects[0]?.includes('failing') === true, `the effects were ${effects.join(', ')}`)
+  const deliveredLabels = (await service.listDeliveries(BLOCKED_KEY)).map(({ label }) => label)
+  const expectedEffects = [...slowFailures.blockedLabels, event.label].filter((label) =>
+    deliveredLabels.includes(label),
+  )
+  assert(
+    effects.join() === expectedEffects.join(),
+    `the effects were ${effects.join(', ')} instead of ${expectedEffects.join(', ')}`,
+  )
   return `the effects were ${effects.join(', ')}`
 }
 
-async function checkNothingMissed({ outbox }: Context, noteDifference: NoteDifference): Promise<string> {
-  const messages = await outbox.poll('the notifications', READ_SECONDS, () => outbox.drainMessages('alarm'))
-  const notifications = messages.map(({ body }) => parseNotification(body))
-  const isAboutMissedEvents = ({ AlarmName }: AlarmNotification): boolean => AlarmName.includes('MissedEventsAlarm')
+async function readNotifications(outbox: DeployedOutbox): Promise<readonly AlarmNotification[]> {
+  const messages = await outbox.drainMessages('alarm')
+  return messages.map(({ body }) => parseNotification(body))
+}
 
-  const changes = notifications.filter(isAboutMissedEvents)
-  const alarms = changes.filter(({ NewStateValue }) => NewStateValue === 'ALARM')
-  assert(alarms.length === 0, alarms.map(formatNotification).join('\n'))
+const isFiring = ({ NewStateValue }: AlarmNotification): boolean => NewStateValue === 'ALARM'
 
-  // An alarm can leave its initial state before the queue has subscribed, so silence doesn't prove a fault.
-  if (changes.length === 0) {
-    const seen = 'no notification'
-    noteDifference({ subject: '"Missed events" gets its first data point.', expected: 'a change to OK', seen })
-    return seen
-  }
-  return changes.map(formatNotification).join('\n')
+/** An alarm changes to OK at its first data point, so silence means that the monitor's metric doesn't reach it. */
+async function checkNothingMissed({ outbox, slowFailures }: Context): Promise<string> {
+  const description = 'a notification from each consumer\'s "Missed events" alarm'
+  const changes = await outbox.poll(description, slowFailures.remainingSeconds, async () => {
+    const notifications = await readNotifications(outbox)
+    const changesByConsumer = Object.keys(DECLARED_CONSUMERS).map((consumer) =>
+      notifications.filter(({ AlarmName }) => AlarmName.includes(`MissedEventsAlarm${consumer}`)),
+    )
+    return changesByConsumer.every(({ length }) => length > 0) ? changesByConsumer.flat() : undefined
+  })
+
+  const seen = changes.map(formatNotification).join('\n')
+  assert(!changes.some(isFiring), seen)
+  return seen
+}
+
+/** A false alarm is worth a report, but it can't fail the run because the planted failures can fire other alarms. */
+async function listFiredAlarms({ outbox }: Context): Promise<string> {
+  const notifications = await outbox.poll('the notifications', READ_SECONDS, () => readNotifications(outbox))
+  return notifications.filter(isFiring).map(formatNotification).join('\n') || 'none'
 }

@@ -23,10 +23,19 @@ import {
 const SLOW_STATEMENT_SECONDS = 2
 /** With less time left, recording a batch's duration could make the function time out. */
 const RECORDING_MS = 3000
+const MAX_ERROR_LENGTH = 500
 
 const database = createDataApiDatabase()
 const inbox = createInbox({ consumer: process.env[CONSUMER_VARIABLE], database, retentionDays: 30 })
-const handleBatch = sqsHandler(inbox, { '*': applyEvent }, { sqs: new SQS() })
+const handleBatch = sqsHandler(
+  inbox,
+  { '*': applyEvent },
+  {
+    sqs: new SQS(),
+    // oxlint-disable-next-line typescript/no-misused-promises -- `sqsHandler` awaits the promise
+    onFailure: (error, { event }) => recordFailure(error, event),
+  },
+)
 
 /** Records each delivery outside the handler's transaction so that failed attempts stay visible. */
 export async function handler(event: SQSEvent, context: Context): Promise<SQSBatchResponse> {
@@ -52,6 +61,17 @@ export async function handler(event: SQSEvent, context: Context): Promise<SQSBat
     await database.execute({ sql, parameters: { batch, handlingMs }, repeatable: true })
   }
   return response
+}
+
+/** The deletion removes the logs, so the report can only quote errors from the database. */
+async function recordFailure(error: unknown, event: ReceivedEvent | undefined): Promise<void> {
+  const label = (event?.data as Script | undefined)?.label ?? ''
+  const sql = 'INSERT INTO failures (label, error) VALUES (:label, :error)'
+  await database.execute({
+    sql,
+    parameters: { label, error: String(error).slice(0, MAX_ERROR_LENGTH) },
+    repeatable: true,
+  })
 }
 
 /** Makes its change before any fault, so an effect remains if the transaction isn't rolled back. */

@@ -9,6 +9,9 @@ export const EVENT_TYPES = {
   topic: { healthy: 'TopicOrder', undeclared: 'TopicDrill' },
 } as const
 
+/** The value of `alarms.consumers`. */
+export const DECLARED_CONSUMERS = { standard: [EVENT_TYPES.bus.healthy], fifo: [EVENT_TYPES.topic.healthy] }
+
 export const ROLES = { writer: 'check_writer', consumer: 'check_consumer' } as const
 
 /** The environment variable that contains a consumer's inbox name. */
@@ -64,6 +67,7 @@ export const SCHEMA_SQL: readonly string[] = [
   'CREATE TABLE IF NOT EXISTS orders (label text NOT NULL)',
   'CREATE TABLE IF NOT EXISTS effects (position bigint GENERATED ALWAYS AS IDENTITY, label text NOT NULL)',
   'CREATE TABLE IF NOT EXISTS runs (label text NOT NULL)',
+  'CREATE TABLE IF NOT EXISTS failures (label text NOT NULL, error text NOT NULL)',
   'CREATE TABLE IF NOT EXISTS releases (released_at timestamptz NOT NULL)',
   `CREATE TABLE IF NOT EXISTS deliveries (
     batch text NOT NULL,
@@ -74,5 +78,5 @@ export const SCHEMA_SQL: readonly string[] = [
   )`,
   `GRANT INSERT ON orders TO ${ROLES.writer}`,
   `GRANT outbox_writer TO ${ROLES.writer}`,
-  `GRANT SELECT, INSERT, UPDATE ON effects, runs, releases, deliveries TO ${ROLES.consumer}`,
+  `GRANT SELECT, INSERT, UPDATE ON effects, runs, failures, releases, deliveries TO ${ROLES.consumer}`,
 ]

@@ -13,6 +13,7 @@ import { ConsumerQueue, DataApiUser } from '../../../lib/index.js'
 import {
   CONSUMER_TIMEOUT_SECONDS,
   CONSUMER_VARIABLE,
+  type DECLARED_CONSUMERS,
   EVENT_TYPES,
   IDLE_TIMEOUT_SECONDS,
   ROLES,
@@ -21,9 +22,6 @@ import {
 
 /** The longest request writes for 50 seconds, and the command waits 90 seconds for a response. */
 const WRITER_TIMEOUT_SECONDS = 80
-
-/** The value of `alarms.consumers`. */
-export const DECLARED_CONSUMERS = { standard: [EVENT_TYPES.bus.healthy], fifo: [EVENT_TYPES.topic.healthy] }
 
 export interface ServiceProps {
   readonly cluster: IDatabaseCluster

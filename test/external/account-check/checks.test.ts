@@ -49,42 +49,42 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     await expectUnchanged()
   })
 
-  it('exits with 0 if the run lasts longer than missedAfter', async (context) => {
+  it('exits with 1 if the alarms stay silent', async (context) => {
     const { expect } = context
-    const { account } = await setUpAccount(context)
+    const { account, expectUnchanged } = await setUpAccount(context)
 
-    const command = account.start(['short-missed-after'])
+    const command = account.start(['silent-alarms'])
     await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
-    expect(parseOutcomes(report), report).toEqual(outcomesOnMiniStack)
-    expect(report).toMatch(/MissedEventsAlarmstandard\S+ changed to OK: Forced by the test because MissedEvents is 0/)
-    expect(exitCode).toBe(0)
+    const failures = { Alarm: 'Failed', 'Slow failures': 'Failed' }
+    expect(parseOutcomes(report), report).toEqual({ ...outcomesOnMiniStack, ...failures })
+    expect(report).toContain('a notification: not within')
+    expect(report).toMatch(/a notification from \S+DeadLettersAlarm\S+: not within/)
+    expect(report).toMatch(/a notification from \S+ConsumerLagAlarm\S+: not within/)
+    expect(report).toContain('"Missed events" alarm: not within')
+    expect(exitCode).toBe(1)
+    await expectUnchanged()
   })
 
-  it('fails the alarm, rotation and rollback checks if their behavior is removed', async (context) => {
+  it('fails the rotation and rollback checks if their behavior is removed', async (context) => {
     const { expect } = context
     const { account, expectUnchanged } = await setUpAccount(context, 'ignored')
 
-    const command = account.start(['silent-alarms', 'unrestored-routes'])
+    const command = account.start(['unrestored-routes'])
     await account.supervise(command)
     const exitCode = await command.ended
 
     const report = await command.readReport()
     expect(parseOutcomes(report), report).toEqual({
       ...outcomesOnMiniStack,
-      Alarm: 'Failed',
       Rotation: 'Failed',
       Rollback: 'Failed',
       // The routes stay swapped, so these events also reach the wrong queue.
       Payloads: 'Failed',
-      'Slow failures': 'Failed',
       Timings: 'Not measured',
     })
-    expect(report).toContain('a notification: not within')
-    expect(report).toMatch(/a notification from \S+DeadLettersAlarm\S+: not within/)
-    expect(report).toMatch(/a notification from \S+ConsumerLagAlarm\S+: not within/)
     expect(report).toContain('a secret for the second user: not within')
     expect(report).toContain('the event arrived in the destination queue instead of the bus queue')
     expect(exitCode).toBe(1)
@@ -141,5 +141,20 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     expect(report).toContain('Relied on by: src/store/postgres/migration.ts')
     expect(exitCode).toBe(1)
     await expectUnchanged()
+  })
+
+  // Only five tests run at once, so a short one comes last.
+  it('exits with 0 if the run lasts longer than missedAfter', async (context) => {
+    const { expect } = context
+    const { account } = await setUpAccount(context)
+
+    const command = account.start(['short-missed-after'])
+    await account.supervise(command)
+    const exitCode = await command.ended
+
+    const report = await command.readReport()
+    expect(parseOutcomes(report), report).toEqual(outcomesOnMiniStack)
+    expect(report).toMatch(/MissedEventsAlarmstandard\S+ changed to OK: Forced by the test because MissedEvents is 0/)
+    expect(exitCode).toBe(0)
   })
 })

@@ -13,7 +13,10 @@ const MISSED_AFTER = /(?<name>afterSeconds\\*":)900/g
 
 /** Each fault names a resource type and changes the resources of that type. */
 const faults = {
-  'silent-alarms': ['AWS::CloudWatch::Alarm', ({ Properties }) => delete Properties.AlarmActions],
+  'silent-alarms': [
+    'AWS::CloudWatch::Alarm',
+    ({ Properties }) => Object.assign(Properties, { AlarmActions: [], OKActions: [] }),
+  ],
   'disabled-schedules': ['AWS::Scheduler::Schedule', ({ Properties }) => (Properties.State = 'DISABLED')],
   'retained-queues': ['AWS::SQS::Queue', (resource) => (resource.DeletionPolicy = 'Retain')],
   'short-migration-timeout': ['Custom::OutboxMigration', ({ Properties }) => (Properties.ServiceTimeout = '90')],
@@ -21,7 +24,7 @@ const faults = {
   // A FIFO topic can feed a standard queue, which doesn't hold back a key's later events.
   'unordered-queue': [
     'AWS::SQS::Queue',
-    ({ Properties }) => {
+    ({ Properties = {} }) => {
       delete Properties.FifoQueue
       delete Properties.DeduplicationScope
       delete Properties.FifoThroughputLimit
@@ -30,7 +33,11 @@ const faults = {
   // The inbox sees the message's ID instead of the event's, so it doesn't recognize a duplicate.
   'applied-duplicates': [
     'AWS::Lambda::Function',
-    changeRecords('({ ...record, body: record.body.replace(/[0-9a-f]{8}-[0-9a-f-]{27}/g, record.messageId) })'),
+    changeRecords(`({
+      ...record,
+      body: record.body.replace(/[0-9a-f]{8}-[0-9a-f-]{27}/g, record.messageId),
+      messageAttributes: {},
+    })`),
   ],
   // Without a receipt handle, the handler can't change a message's visibility timeout.
   'slow-retries': ['AWS::Lambda::Function', changeRecords('({ ...record, receiptHandle: undefined })')],
