@@ -135,8 +135,8 @@ test("a copy of the relay's environment in a nested stack can refer to the helpe
 
   const template = Template.fromStack(nested)
 
-  const { Ref } = getFunctionProperties(template, 'Copy').Environment.Variables.OUTBOX_HELPER_FUNCTION
-  expect(Object.keys(template.findParameters('*'))).toContain(Ref)
+  const parameters = Object.keys(template.findParameters('*')).map((Ref) => ({ Ref }))
+  expect(parameters).toContainEqual(getFunctionEnvironment(template, 'Copy')['OUTBOX_HELPER_FUNCTION'])
 })
 
 test.each([

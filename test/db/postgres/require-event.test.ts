@@ -402,7 +402,7 @@ describe('the installed trigger', () => {
       await tx.execute(quoteGuide('SET CONSTRAINTS require_event IMMEDIATE'))
     })
 
-    await expect(result).rejects.toMatchObject({ cause: { message: expect.stringContaining(id) } })
+    await expect(result).rejects.toHaveProperty('cause.message', expect.stringContaining(id))
   })
 
   test('accepts only a prefixed aggregate ID if its expression has the prefix', async () => {

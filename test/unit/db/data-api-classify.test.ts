@@ -227,7 +227,7 @@ describe('classifying a Data API error by its message', () => {
   })
 })
 
-test('errors recorded on Aurora are permanent except for secret, size, transaction and transient errors', () => {
+test('errors in the Data API's facts are permanent except for secret, size, transaction and transient errors', () => {
   const classified = facts.flatMap(({ id, steps, answer }) =>
     (steps?.map((step) => step.expect) ?? [answer]).flatMap((observation) =>
       observation?.error === undefined
@@ -248,6 +248,7 @@ test('errors recorded on Aurora are permanent except for secret, size, transacti
   )
 
   expect(Object.fromEntries(classified.filter(([, verdict]) => verdict !== 'permanent, never'))).toEqual({
+    'transaction-with-other-secret': 'transaction-lost, never',
     'unknown-secret': 'not-executed, briefly',
     'wrong-password': 'permanent, briefly',
     'infinite-timestamp': 'ambiguous, backoff',
