@@ -227,7 +227,7 @@ describe('classifying a Data API error by its message', () => {
   })
 })
 
-test('errors in the Data API's facts are permanent except for secret, size, transaction and transient errors', () => {
+test('errors in the Data API facts are permanent except for secret, size, transaction and transient errors', () => {
   const classified = facts.flatMap(({ id, steps, answer }) =>
     (steps?.map((step) => step.expect) ?? [answer]).flatMap((observation) =>
       observation?.error === undefined
