@@ -191,3 +191,23 @@ it.for([Buffer.from([1, 2, 3]), Uint8Array.of(1, 2, 3)])(
     expect(api.requests.at(-1)?.body['parameters']).toEqual([{ name: 'bytes', value: { blobValue: 'AQID' } }])
   },
 )
+
+it.for([
+  ['no call is throttled', 0],
+  ['its first call is throttled', 1],
+] as const)("a service's middleware can send one command as multiple calls if %s", async ([, times]) => {
+  const newClient = createRdsDataClient(api.clientConfig)
+  onTestFinished(() => newClient.destroy())
+  newClient.middlewareStack.add(
+    (next) => async (call) => {
+      await next({ ...call, input: { ...target, sql: 'SELECT 1' } })
+      return next(call)
+    },
+    { step: 'initialize', priority: 'low' },
+  )
+  api.inject({ times, fault: THROTTLING })
+
+  await newClient.send(new ExecuteStatementCommand({ ...target, sql: INSERT }))
+
+  expect(await countRows()).toBe(1)
+})
