@@ -192,22 +192,82 @@ it.for([Buffer.from([1, 2, 3]), Uint8Array.of(1, 2, 3)])(
   },
 )
 
-it.for([
-  ['no call is throttled', 0],
-  ['its first call is throttled', 1],
-] as const)("a service's middleware can send one command as multiple calls if %s", async ([, times]) => {
-  const newClient = createRdsDataClient(api.clientConfig)
-  onTestFinished(() => newClient.destroy())
-  newClient.middlewareStack.add(
-    (next) => async (call) => {
-      await next({ ...call, input: { ...target, sql: 'SELECT 1' } })
-      return next(call)
-    },
-    { step: 'initialize', priority: 'low' },
-  )
-  api.inject({ times, fault: THROTTLING })
+describe("a service's middleware that sends its own statement first", () => {
+  const SETUP = 'SELECT 1'
 
-  await newClient.send(new ExecuteStatementCommand({ ...target, sql: INSERT }))
+  /** Each policy says whether to send the statement, given how often it was sent and how often it succeeded. */
+  describe.each([
+    ['on every attempt', () => true],
+    ['on the first attempt', ({ sent }) => sent === 0],
+    ['until it succeeds', ({ succeeded }) => succeeded === 0],
+  ] satisfies [string, (counts: { sent: number; succeeded: number }) => boolean][])('%s', (_, shouldSend) => {
+    it.for([[[]], [[SETUP]], [[INSERT]], [[SETUP, INSERT]]])(
+      "doesn't replace the caller's statement if %j are throttled",
+      async ([throttled = []]) => {
+        const newClient = createRdsDataClient(api.clientConfig)
+        onTestFinished(() => newClient.destroy())
+        const counts = { sent: 0, succeeded: 0 }
+        newClient.middlewareStack.add(
+          (next) => async (call) => {
+            if (shouldSend(counts)) {
+              counts.sent++
+              await next({ ...call, input: { ...target, sql: SETUP } })
+              counts.succeeded++
+            }
+            return next(call)
+          },
+          { step: 'initialize', priority: 'low' },
+        )
+        for (const match of throttled) {
+          api.inject({ match, fault: THROTTLING })
+        }
 
-  expect(await countRows()).toBe(1)
+        await newClient.send(new ExecuteStatementCommand({ ...target, sql: INSERT }))
+
+        expect(await countRows()).toBe(1)
+      },
+    )
+  })
 })
+
+it.for([
+  ['new arrays', (input, part) => ({ ...input, parameterSets: [part] })],
+  [
+    'one reused array',
+    (input, part, reused) => {
+      reused[0] = part
+      return { ...input, parameterSets: reused }
+    },
+  ],
+] satisfies [string, (input: object, part: SqlParameter[], reused: SqlParameter[][]) => object][])(
+  "a service's middleware can resume a batch that it splits into %s",
+  async ([, buildInput]) => {
+    const newClient = createRdsDataClient(api.clientConfig)
+    onTestFinished(() => newClient.destroy())
+    const parameterSets = [1, 2, 3].map((longValue) => [{ name: 'n', value: { longValue } }])
+    const remainingParts = [...parameterSets]
+    const reused: SqlParameter[][] = []
+    newClient.middlewareStack.add(
+      (next) => async (call) => {
+        for (;;) {
+          const response = await next({ ...call, input: buildInput(call.input, remainingParts[0]!, reused) as never })
+          remainingParts.shift()
+          if (remainingParts.length === 0) {
+            return response
+          }
+          // Throttle each part once.
+          api.inject({ fault: THROTTLING })
+        }
+      },
+      { step: 'initialize', priority: 'low' },
+    )
+    api.inject({ fault: THROTTLING })
+
+    await newClient.send(
+      new BatchExecuteStatementCommand({ ...target, sql: 'INSERT INTO ballast VALUES (:n)', parameterSets }),
+    )
+
+    const { records } = await sdk.executeStatement({ ...target, sql: 'SELECT n FROM ballast ORDER BY n' })
+    expect(records).toEqual([[{ longValue: 1 }], [{ longValue: 2 }], [{ longValue: 3 }]])
+  },
+)
