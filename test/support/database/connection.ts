@@ -77,7 +77,8 @@ export function postgresConnection(connection: Pick<pg.Pool, 'query'>): TestConn
     executor: executorOn(connection),
     dialect: {
       now: 'now()',
-      ms: (count) => `interval '${count} ms'`,
+      // PostgreSQL 13 limits each field of an interval to 32 bits, which is 24 days in milliseconds.
+      ms: (count) => `interval '${count / 1000} seconds'`,
       secondsUntil: (column) => `round(extract(epoch FROM ${column} - now()))::int`,
       waiting: `SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'`,
       lockWait: `SELECT 1 FROM pg_stat_activity WHERE pid = $1 AND wait_event_type = 'Lock'`,
