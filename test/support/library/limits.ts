@@ -34,6 +34,10 @@ export const limits = {
     page: 'docs/guide/other-libraries.md',
     text: "the writer can't protect your service's transactions",
   },
+  abortedConnection: {
+    page: 'docs/reference/limits.md',
+    text: "After a nested transaction times out in TypeORM, the connection's next transaction can fail",
+  },
 } as const
 
 /** The limits that change what a call stores. rules.ts describes the expected outcome of each. */
@@ -98,6 +102,13 @@ export function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [
 /** Returns whether `query_timeout` removed the end of a transaction or savepoint from the connection's queue. */
 export const hasDroppedEnd = ({ lockWait }: Call): boolean =>
   lockWait?.timedOutSql.some((sql) => ENDING_STATEMENT.test(sql)) === true
+
+/**
+ * `abortedConnection`: TypeORM still counts a savepoint whose end timed out, so it ends that savepoint instead of the
+ * transaction. If the savepoint no longer exists, the connection returns to the pool in an aborted transaction.
+ */
+export const hasLeftAbortedConnection = ({ driver, error }: Call): boolean =>
+  driver.name === 'TypeORM' && /savepoint "typeorm_\d+" does not exist/.test(String(error))
 
 /**
  * `caughtInvalidEvent`: Returns whether a `catch` on a write lets the transaction commit even if the callback has

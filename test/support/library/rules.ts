@@ -1,7 +1,7 @@
 // What the library promises about a transaction. limits.ts lists the exceptions.
 import type { SqlError } from '../../../src/core/model/errors.js'
 import type { Attempt } from './attempt.js'
-import { findLimit, hadUnseenDeadlock, libraryCommits, type OutcomeLimit } from './limits.js'
+import { findLimit, hadUnseenDeadlock, hasLeftAbortedConnection, libraryCommits, type OutcomeLimit } from './limits.js'
 import type { Plan, PlannedFault, Step } from './plans.js'
 import type { Call } from './player.js'
 
@@ -143,7 +143,8 @@ const rulesForUnnoticedLosses: Rules = {
 /** These rules replace the others if `query_timeout` left a service's transaction or savepoint open. */
 const rulesAfterDroppedEnd: Rules = {
   'nothing is stored twice': rules['nothing is stored twice'],
-  'the transactions after a timeout commit': rules['the transactions after a timeout commit'],
+  'the transactions after a timeout commit': (call) =>
+    hasLeftAbortedConnection(call) || rules['the transactions after a timeout commit'](call),
 }
 
 /** Selects the rules for a call of a plan that ran into a limit. */
