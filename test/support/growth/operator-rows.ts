@@ -42,7 +42,9 @@ async function write(
   backlog: Backlog,
 ): Promise<void> {
   const { type = `CONCAT('A', i % 2)`, key = 'NULL', destination = `'q'`, state = 'due', hasGrowingIds } = backlog
-  const digits = hasGrowingIds ? `LPAD(CONCAT(i, ''), 12, '0')` : `LEFT(MD5(CONCAT(i, '')), 12)`
+  // MySQL 9.6 has no MD5 function.
+  const hash = engine === 'mysql' ? 'SHA2(i, 256)' : `MD5(CONCAT(i, ''))`
+  const digits = hasGrowingIds ? `LPAD(CONCAT(i, ''), 12, '0')` : `LEFT(${hash}, 12)`
   const id = `CAST(CONCAT('00000000-0000-4000-8000-', ${digits}) AS ${engine === 'mysql' ? 'CHAR' : 'uuid'})`
   const earlier = nowPlusMs('-10800000')
 
