@@ -20,6 +20,7 @@ export const limits = {
   rerunWithoutChangedRows: { page: WRITING, text: 'The rerun reports no changed rows' },
   rerunAfterCaughtError: { page: WRITING, text: 'catches a database error' },
   caughtInvalidEvent: { page: WRITING, text: 'your other changes commit without the events' },
+  errorAfterJoin: { page: WRITING, text: 'If you use `joinTransaction`, roll back after any database error' },
   lateStatement: { page: CONSUMING, text: 'a statement can still run after the rollback' },
   unawaitedWrite: { page: CONSUMING, text: 'If you forget to await a write, `handle` waits for it before committing' },
   failedNestedStart: { page: CONSUMING, text: "if it can't start a nested one" },
@@ -121,6 +122,10 @@ export function mayCommitWithout(
 ): boolean {
   return write.defect !== undefined && (!exceedsRequestSize(write) || isBehindAnotherWrite)
 }
+
+/** `errorAfterJoin`: A write with an idempotency key takes two statements on MySQL, and can fail between them. */
+export const canFailAfterStoring = ({ database, driver }: Game, write: WriteStep): boolean =>
+  database.engine === 'mysql' && driver.name === 'joinTransaction' && write.key !== 'none' && write.defect === undefined
 
 /** `failedNestedStart`: Returns whether the caller must rethrow the error of a nested transaction that didn't start. */
 export const mustRethrowFailedStart = ({ name }: Driver): boolean => name === 'TypeORM'

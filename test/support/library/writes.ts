@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { NewEvent } from '../../../src/client/writer/new-event.js'
 import type { Attempt, CallState, Game } from './attempt.js'
 import { EXISTING_KEY } from './database.js'
-import { mayCommitWithout } from './limits.js'
+import { canFailAfterStoring, mayCommitWithout } from './limits.js'
 import type { WriteStep } from './plans.js'
 
 export interface Write {
@@ -78,6 +78,9 @@ export class Writes {
   async awaitEarlier(onError: (error: unknown) => void): Promise<void> {
     for (const { write, result } of this.#awaitedLater) {
       await result.catch((error: unknown) => {
+        if (canFailAfterStoring(this.game, write.step)) {
+          throw error
+        }
         this.#forget(write)
         onError(error)
       })
