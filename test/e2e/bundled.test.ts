@@ -27,7 +27,7 @@ describe('a bundled and minified service without the optional packages', async (
     )
   }
 
-  // package.test.ts bundles /cdk, which needs the CDK.
+  // package.slow.test.ts bundles /cdk, which needs the CDK.
   const names = Object.keys(entryPoints).filter((name) => name !== 'cdk')
   const buildProgram = (load: string) => `
     const modules = { ${names.map((name) => `'${name}': await ${load}('aurora-outbox-relay/${name}')`).join(', ')} }

@@ -232,7 +232,7 @@ await runScript('libraries', async (tools) => {
     await runPlans('test/db/library.test.ts', cache)
   }
   if (parts.includes('comparison')) {
-    await runPlans('test/db/library-comparison.test.ts', cache)
+    await runPlans('test/db/library-comparison.slow.test.ts', cache)
   }
   if (parts.includes('migrators')) {
     await runMigrators(postgres ?? (await startDatabase('postgres')), cache)

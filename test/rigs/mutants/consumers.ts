@@ -29,7 +29,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: HANDLER,
     find: '!failedGroups.has(group)',
     replace: 'true',
-    killers: [{ file: 'test/e2e/chaos/consumers.test.ts', test: 'each consumer applies every event once' }],
+    killers: [{ file: 'test/e2e/chaos/consumers.slow.test.ts', test: 'each consumer applies every event once' }],
   },
   {
     name: 'guess-an-unreadable-result',

@@ -2,7 +2,7 @@ import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const file = postgresFunction('hand_over_events')
 const onPostgres = (test: string): Mutant['killers'] => [{ file: 'test/db/postgres/debezium.test.ts', test }]
-const onMysql = (test: string): Mutant['killers'] => [{ file: 'test/external/debezium-feed.test.ts', test }]
+const onMysql = (test: string): Mutant['killers'] => [{ file: 'test/external/debezium-feed.slow.test.ts', test }]
 
 /** Mutants for handing events over to Debezium. */
 export const mutantsOfDebezium: readonly Mutant[] = [
@@ -84,7 +84,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file: mysqlFunction('may_hand_over'),
     find: 'AND own.xa_state IS NULL',
     replace: '',
-    killers: [{ file: 'test/db/mysql/binary-log.test.ts', test: 'an event written' }],
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'an event written' }],
   },
   {
     name: 'mysql-feed-any-topic',
@@ -92,6 +92,6 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file: mysqlFunction('check_feed_topic'),
     find: 'IF v_is_allowed IS NOT TRUE THEN',
     replace: 'IF FALSE THEN',
-    killers: [{ file: 'test/db/mysql/binary-log.test.ts', test: 'Debezium' }],
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'Debezium' }],
   },
 ]

@@ -56,7 +56,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
     file: mysqlFunction('require_writer'),
     find: 'IF @@read_only THEN',
     replace: 'IF FALSE THEN',
-    killers: [{ file: 'test/db/mysql/binary-log.test.ts', test: 'read_only stops the relay, cleanup, discard' }],
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'read_only stops the relay, cleanup, discard' }],
   },
   {
     name: 'mysql-serve-any-database',

@@ -54,7 +54,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/store/mysql/binary-log.ts',
     find: "!ignored.split(',').includes(schema)",
     replace: 'true',
-    killers: buildKillers('db/mysql/binary-log.test.ts', 'Debezium'),
+    killers: buildKillers('db/mysql/binary-log.slow.test.ts', 'Debezium'),
   },
   {
     name: 'accept-debezium-without-its-log',
@@ -78,7 +78,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'src/core/relay/monitor-checks.ts',
     find: 'unrouted.push(backlog)',
     replace: '',
-    killers: buildKillers('infra/alarms-of-delivery.test.ts', 'as after a rollback'),
+    killers: buildKillers('infra/alarms-of-delivery.slow.test.ts', 'as after a rollback'),
   },
   {
     name: 'keep-the-routes-after-a-rollback',

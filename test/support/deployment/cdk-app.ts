@@ -1,6 +1,6 @@
 import { App, FileSystem } from 'aws-cdk-lib'
 
-// The CDK's template validation takes seconds to load. test/infra/app.test.ts covers it using the real CLI.
+// The CDK's template validation takes seconds to load. test/infra/app.slow.test.ts covers it using the real CLI.
 process.env.CDK_VALIDATION = 'false'
 
 // Each app would read and hash the handlers again, although they do not change during a run.

@@ -1,4 +1,4 @@
-// Selects the drivers and seeded plans for library.test.ts and library-comparison.test.ts.
+// Selects the drivers and seeded plans for library.test.ts and library-comparison.slow.test.ts.
 import fc from 'fast-check'
 import type { InstalledService } from '../../rigs/libraries/plans.js'
 import { buildRelease } from '../../rigs/releases/build-release.js'

@@ -7,7 +7,7 @@ type Exemption = { readonly commands: readonly string[] } & ({ readonly test: st
 export const exemptions: Readonly<Record<string, Exemption>> = {
   // These need Kafka.
   "guide/kafka.md#Replace Debezium's outbox router": {
-    test: 'test/external/debezium-router.test.ts',
+    test: 'test/external/debezium-router.slow.test.ts',
     commands: [
       'outbox adopt --table outbox --map event_type=type --map destination=aggregatetype  --map aggregate_type=aggregatetype --map aggregate_id=aggregateid --map ordering_key=aggregateid',
     ],

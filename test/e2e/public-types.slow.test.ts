@@ -8,7 +8,7 @@ const typeTests = [
   'test/types/parameters.ts',
   'test/unit/client/define-event.test.ts',
   'test/e2e/sqs-handler.test.ts',
-  'test/infra/direct-connection.test.ts',
+  'test/infra/direct-connection.slow.test.ts',
 ]
 
 test.for([

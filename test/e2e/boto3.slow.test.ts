@@ -10,7 +10,9 @@ const python = process.env['OUTBOX_PYTHON']
 const script = fileURLToPath(new URL('../support/local-stack/boto3-client.py', import.meta.url))
 
 if (python === undefined && process.env['CI'] === undefined) {
-  process.stderr.write('boto3.test.ts is skipped: OUTBOX_PYTHON is not set (the path of a Python that has boto3)\n')
+  process.stderr.write(
+    'boto3.slow.test.ts is skipped: OUTBOX_PYTHON is not set (the path of a Python that has boto3)\n',
+  )
 }
 
 describe.skipIf(python === undefined && process.env['CI'] === undefined)('boto3 as a client of the local stack', () => {
