@@ -90,7 +90,7 @@ test("the documented reset lets a test reuse an undelivered event's keys", async
 })
 
 test("an unnamed inbox's error says that DataApiUser covers only named consumers", async () => {
-  const delivery = createInbox({ database }).handle(crypto.randomUUID(), () => Promise.resolve())
+  const delivery = createInbox({ consumer: 'stock', database }).handle(crypto.randomUUID(), () => Promise.resolve())
 
   await expect(delivery).rejects.toThrow('only to named consumers')
 })

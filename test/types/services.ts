@@ -62,7 +62,9 @@ expectTypeOf<ReturnType<typeof database.execute<Order>>>().toEqualTypeOf<Promise
 expectTypeOf<ReturnType<typeof tx.execute<Order>>>().toEqualTypeOf<Promise<SqlResult<Order>>>()
 
 // Inbox handlers receive the library's transaction type.
-expectTypeOf(onSql.createInbox({ database: sql })).toEqualTypeOf<onSql.PrunableInbox<postgres.TransactionSql>>()
+expectTypeOf(onSql.createInbox({ consumer: 'stock', database: sql })).toEqualTypeOf<
+  onSql.PrunableInbox<postgres.TransactionSql>
+>()
 
 // A service derives the type of its transaction from the writer, with either version of Prisma.
 const prismaOutbox = onPrisma.createOutbox()

@@ -17,7 +17,7 @@ import { testPrintedErrors } from './printed-errors-contract.js'
 /** One library, as a service uses it. */
 export interface DriverUnderTest<Tx> {
   readonly createOutbox: (options?: OutboxOptions) => Outbox<Tx>
-  createInbox(options?: Omit<InboxOptions<unknown>, 'database'>): PrunableInbox<Tx>
+  createInbox(options?: Partial<Omit<InboxOptions<unknown>, 'database'>>): PrunableInbox<Tx>
   /** Runs `work` using the library's transaction API. */
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
   run(tx: Tx, sql: string): Promise<unknown>
@@ -39,7 +39,7 @@ export interface DriverConditions<Tx> {
   readonly dataApi?: ServedDataApi
 }
 
-/** Reads as a superuser: tables `orders`, `outbox.events`, `outbox.queue` and `outbox.inbox`. */
+/** Reads as a superuser: tables `orders`, `outbox.events`, `outbox.queue` and `outbox.inbox_events`. */
 export interface DriverDatabase {
   query(sql: string): Promise<readonly Record<string, unknown>[]>
 }
@@ -184,14 +184,14 @@ export function describeDriver<Tx>(
         await expect(outbox.write(nonTransaction, [orderCreated(1)])).rejects.toMatchObject(expectedError)
         await expect(inbox.once(nonTransaction, 'e1', () => Promise.resolve())).rejects.toMatchObject(expectedError)
       }
-      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
+      expect([await count('outbox.events'), await count('outbox.inbox_events')]).toEqual([0, 0])
     })
 
     test('outbox.write and inbox.once reject a transaction that has ended', async () => {
       const { tx } = await driver.transaction((open) => Promise.resolve({ tx: open }))
       await expect(outbox.write(tx, [orderCreated(1)])).rejects.toBeInstanceOf(Error)
       await expect(inbox.once(tx, 'e1', () => Promise.resolve())).rejects.toBeInstanceOf(Error)
-      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
+      expect([await count('outbox.events'), await count('outbox.inbox_events')]).toEqual([0, 0])
     })
 
     test('the inbox handles an event once, plus once per replay ID', async () => {
@@ -262,7 +262,7 @@ export function describeDriver<Tx>(
         throw new Error('out of stock')
       })
       await expect(failing).rejects.toThrow('out of stock')
-      expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
+      expect([await count('orders'), await count('outbox.inbox_events')]).toEqual([0, 0])
       expect(await inbox.handle('e1', (tx) => driver.run(tx, insertOrderSql(1)))).toMatchObject({ handled: true })
     })
 
@@ -305,7 +305,7 @@ export function describeDriver<Tx>(
       await expect(failing).rejects.toThrow('out of stock')
 
       await Promise.allSettled([running])
-      expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
+      expect([await count('orders'), await count('outbox.inbox_events')]).toEqual([0, 0])
     })
 
     test('inbox.handle commits an unawaited outbox.write but rolls back if that write gets a database error', async () => {
@@ -322,7 +322,7 @@ export function describeDriver<Tx>(
       )
 
       await expect(failing).rejects.toBeInstanceOf(Error)
-      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([2, 2])
+      expect([await count('outbox.events'), await count('outbox.inbox_events')]).toEqual([2, 2])
     })
 
     test('only one of several concurrent consumers handles an event', async () => {
@@ -338,7 +338,7 @@ export function describeDriver<Tx>(
       const handled = inbox.handle('e1', (tx) => driver.run(tx, 'ROLLBACK'))
 
       await expect(handled).rejects.toBeInstanceOf(OutboxError)
-      expect(await count('outbox.inbox')).toBe(0)
+      expect(await count('outbox.inbox_events')).toBe(0)
     })
 
     test("an event written inside inbox.once isn't written again on redelivery", async () => {
@@ -377,7 +377,7 @@ export function describeDriver<Tx>(
           OutboxError,
         )
         await expect(variant.createInbox().handle('e1', () => Promise.resolve())).rejects.toBeInstanceOf(OutboxError)
-        expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
+        expect([await count('outbox.events'), await count('outbox.inbox_events')]).toEqual([0, 0])
       },
     )
 

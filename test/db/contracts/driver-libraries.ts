@@ -9,7 +9,7 @@ import type { DriverUnderTest } from './driver-contract.js'
 
 export const dataApiDriver = (database: onDataApi.DataApiDatabase): DriverUnderTest<onDataApi.DataApiTransaction> => ({
   createOutbox: onDataApi.createOutbox,
-  createInbox: (options) => onDataApi.createInbox({ database, ...options }),
+  createInbox: (options) => onDataApi.createInbox({ consumer: 'stock', database, ...options }),
   transaction: (work) => database.transaction(work, { maxAttempts: 1 }),
   run: (tx, sql) => tx.execute(sql),
   eraseEvents: (options) => onDataApi.eraseEvents(database, options),
@@ -20,7 +20,7 @@ export const drizzleDriver = (
   database: onDrizzle.DrizzleDatabase<onDrizzle.DrizzleTransaction>,
 ): DriverUnderTest<onDrizzle.DrizzleTransaction> => ({
   createOutbox: onDrizzle.createOutbox,
-  createInbox: (options) => onDrizzle.createInbox({ database, ...options }),
+  createInbox: (options) => onDrizzle.createInbox({ consumer: 'stock', database, ...options }),
   transaction: (work) => database.transaction(work),
   run: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
   nonTransactions: [database],
@@ -28,7 +28,7 @@ export const drizzleDriver = (
 
 export const kyselyDriver = (database: Kysely<object>): DriverUnderTest<Transaction<object>> => ({
   createOutbox: onKysely.createOutbox,
-  createInbox: (options) => onKysely.createInbox({ database, ...options }),
+  createInbox: (options) => onKysely.createInbox({ consumer: 'stock', database, ...options }),
   transaction: (work) => database.transaction().execute(work),
   run: (tx, sql) => kyselySql.raw(sql).execute(tx),
   nonTransactions: [database],
@@ -50,7 +50,7 @@ export function queryDriver(
     database.transaction((tx) => work(wrap(tx)))
   return {
     createOutbox: onSql.createOutbox,
-    createInbox: (options) => onSql.createInbox({ database: { transaction }, ...options }),
+    createInbox: (options) => onSql.createInbox({ consumer: 'stock', database: { transaction }, ...options }),
     transaction,
     run: async (tx, sql) => await tx.query(sql, []),
     nonTransactions: [...nonTransactions, { query: () => Promise.resolve([]), transaction }],

@@ -35,7 +35,7 @@ export function describeDataApiService(
 
   describe('a service on the Data API', () => {
     beforeEach(async () => {
-      for (const table of ['orders', 'outbox.queue', 'outbox.events', 'outbox.inbox']) {
+      for (const table of ['orders', 'outbox.queue', 'outbox.events', 'outbox.inbox_events']) {
         await owner.query(`DELETE FROM ${table}`)
       }
     })
@@ -57,7 +57,7 @@ export function describeDataApiService(
     })
 
     test("transaction() waits for a running inbox.once callback, but a commit() inside the callback doesn't", async () => {
-      const inbox = createInbox({ database })
+      const inbox = createInbox({ consumer: 'stock', database })
       const tx = await database.begin()
       await inbox.once(tx, 'e1', async () => {
         await tx.execute(insertOrderSql(1))
@@ -100,7 +100,7 @@ export function describeDataApiService(
 
       // On MySQL only a deadlock aborts a transaction, and it has the effect of this statement.
       const sql = isMysql ? 'ROLLBACK AND CHAIN' : insertOrderSql(1)
-      const aborted = createInbox({ database }).handle('e1', async (tx) => {
+      const aborted = createInbox({ consumer: 'stock', database }).handle('e1', async (tx) => {
         await tx.execute(insertOrderSql(1))
         await client.executeStatement({ ...target, transactionId: tx.transactionId, sql }).catch(() => undefined)
       })

@@ -34,7 +34,7 @@ afterAll(() => idle.release())
 
 const mysql2Driver = (database: Pool): DriverUnderTest<Connection> => ({
   createOutbox: onMysql2.createOutbox,
-  createInbox: (options) => onMysql2.createInbox({ database: database.promise(), ...options }),
+  createInbox: (options) => onMysql2.createInbox({ consumer: 'stock', database: database.promise(), ...options }),
   transaction: async (work) => {
     const tx = await database.promise().getConnection()
     try {

@@ -141,7 +141,10 @@ test('MySQL can prepare every statement from outbox.write, the inbox and eraseEv
   await write(3)
   const repeated = [{ eventType: 'OrderPaid', idempotencyKey: 'once', payload: {} }]
 
-  for (const inbox of [createInbox({ database, consumer: 'stock' }), createInbox({ database })]) {
+  for (const inbox of [
+    createInbox({ database, consumer: 'stock' }),
+    createInbox({ database, consumer: 'billing', ownsUnnamedInbox: true }),
+  ]) {
     for (const id of ['first', 'first', 'second']) {
       await inbox.handle({ id }, (tx) => createOutbox().write(tx, repeated))
     }

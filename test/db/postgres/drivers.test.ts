@@ -45,7 +45,7 @@ afterAll(() => idle.release())
 
 const pgDriver = (driverPool: pg.Pool): DriverUnderTest<pg.ClientBase> => ({
   createOutbox: onPg.createOutbox,
-  createInbox: (options) => onPg.createInbox({ database: driverPool, ...options }),
+  createInbox: (options) => onPg.createInbox({ consumer: 'stock', database: driverPool, ...options }),
   transaction: async (work) => {
     const client = await driverPool.connect()
     try {
@@ -71,7 +71,7 @@ test("createInbox throws if it's passed a pool instead of { database }", () => {
 })
 
 test.for([
-  ['pg', () => onPg.createInbox({ database: pool })],
+  ['pg', () => onPg.createInbox({ consumer: 'stock', database: pool })],
   ['Drizzle', () => drizzleDriver(drizzle(pool)).createInbox()],
 ] as const)('%s: inbox.handle rejects without crashing the process if its connection breaks', async ([, create]) => {
   const acquired = once(pool, 'acquire')
@@ -148,7 +148,7 @@ function connectPostgresJs(options: object = {}): postgres.Sql {
 }
 const postgresJsDriver = (sql: postgres.Sql): DriverUnderTest<postgres.TransactionSql> => ({
   createOutbox: onSql.createOutbox,
-  createInbox: (options) => onSql.createInbox({ database: sql, ...options }),
+  createInbox: (options) => onSql.createInbox({ consumer: 'stock', database: sql, ...options }),
   transaction: async (work) => (await sql.begin(async (tx) => ({ value: await work(tx) }))).value,
   run: (tx, text) => tx.unsafe(text),
   nonTransactions: [sql],

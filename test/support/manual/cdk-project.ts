@@ -54,7 +54,7 @@ export function writeCdkProject(folder: string): number {
 const buildDriverModule = (driver: string): string => `
   import { createInbox, createOutbox, eventHandler, sqsHandler, sqsRecordHandler } from 'aurora-outbox-relay/${driver}'
   export const outbox = createOutbox()
-  export const inbox = createInbox({ database: undefined as never })
+  export const inbox = createInbox({ consumer: 'stock', database: undefined as never })
   export const handlers = [sqsHandler(inbox, {}), sqsRecordHandler(inbox, {}), eventHandler(inbox, {})] as const
 `
 

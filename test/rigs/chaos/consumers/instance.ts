@@ -38,8 +38,8 @@ export class Instance {
     this.#watchCalls()
 
     const database = createDataApiDatabase({ client: this.#client, resourceArn, secretArn, database: name })
-    // One consumer has the unnamed inbox, and the others share a table.
-    const inbox = createInbox({ database, consumer: destination === 'topic' ? undefined : destination })
+    // One consumer also records its events in the unnamed inbox.
+    const inbox = createInbox({ database, consumer: destination, ownsUnnamedInbox: destination === 'topic' })
     this.#handler = sqsHandler(inbox, { '*': (event, tx) => this.#apply(event, tx) }, (error) => {
       if (error instanceof OutboxError && error.code === 'HandlerTimedOut') {
         this.#invocation.timedOut()
