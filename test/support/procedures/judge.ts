@@ -5,10 +5,10 @@ import type { Incident } from './row.js'
 import type { Shop, ShopEvent } from './shop.js'
 
 /** Returns one line per consumer and type of violation. */
-export function judge({ committed, targets }: Shop, { intended, disorder }: Incident, section: string): string[] {
+export function judge({ committed, targets }: Shop, { intended, reorderedAt = [] }: Incident): string[] {
   return Object.values(targets.consumers).flatMap((consumer) => {
     const expectedEvents = committed.filter((event) => (intended?.(event) ?? event.consumers).includes(consumer.name))
-    const isExcused = disorder?.at.includes(consumer.name) === true && disorder.warning.test(section)
+    const isExcused = reorderedAt.includes(consumer.name)
     return Object.entries(countViolations(consumer, expectedEvents, committed))
       .filter(([kind, count]) => count > 0 && !(isExcused && kind === 'out of order'))
       .map(([kind, count]) => `${consumer.name}: ${count} ${kind}, of ${expectedEvents.length} events`)

@@ -22,7 +22,7 @@ export async function play(row: Row, text: string, shop: Shop): Promise<string[]
     await shop.endColleaguesPause()
     await shop.passADay()
   }
-  return [...judge(shop, incident, text), ...misfits]
+  return [...judge(shop, incident), ...misfits]
 }
 
 function readSteps({ only }: Row, { values = {}, prose = [] }: Incident, text: string, shop: Shop) {

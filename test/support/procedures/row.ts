@@ -29,8 +29,8 @@ export interface Incident {
    * bystander.
    */
   readonly intended?: (event: ShopEvent) => readonly string[]
-  /** The order may be lost at these consumers, but only while the section has this warning. */
-  readonly disorder?: { readonly at: readonly string[]; readonly warning: RegExp }
+  /** The consumers at which the procedure can't preserve order. */
+  readonly reorderedAt?: readonly string[]
 }
 
 export interface Reader {

@@ -104,7 +104,7 @@ export const actionRows: readonly Row[] = [
     only: /outbox (discard|replay)/,
     cause: async (shop) => ({
       ...(await failAnInvoice(shop)),
-      disorder: { at: ['billing'], warning: /after the later events/ },
+      reorderedAt: ['billing'],
     }),
   },
   {
@@ -124,7 +124,7 @@ export const actionRows: readonly Row[] = [
       const { values } = await failAnInvoice(shop)
       await shop.run('outbox release --key order-1 --destination billing --reason urgent')
 
-      return { values, disorder: { at: ['billing'], warning: /released events arrive out of order/ } }
+      return { values, reorderedAt: ['billing'] }
     },
   },
   {

@@ -73,10 +73,7 @@ const renamedTable = (kind: string, options: string): Row => ({
 
 const missingTrigger = 'reference/adoption.md#The trigger is missing or disabled'
 const changedColumns = 'reference/adoption.md#The columns have changed'
-const lateRows: Incident['disorder'] = {
-  at: ['shipping', 'billing', 'orders', 'mail', 'archive'],
-  warning: /after the newer rows/,
-}
+const ALL_CONSUMERS = ['shipping', 'billing', 'orders', 'mail', 'archive']
 
 async function renameAColumn(shop: Shop) {
   const table = await adoptTable(shop, `${PENDING} ${MARK}`)
@@ -139,7 +136,7 @@ export const adoptionRows: readonly Row[] = [
           [/with the corrected mapping/, () => table.adopt(`${PENDING} ${MARK}`)],
           [/outbox refused send/, sendEach],
         ],
-        disorder: lateRows,
+        reorderedAt: ALL_CONSUMERS,
       }
     },
   },
@@ -165,7 +162,7 @@ export const adoptionRows: readonly Row[] = [
           await shop.work()
           await table.adoptAgain()
         },
-        disorder: lateRows,
+        reorderedAt: ALL_CONSUMERS,
       }
     },
   },

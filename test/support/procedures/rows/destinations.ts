@@ -65,7 +65,7 @@ export const destinationRows: readonly Row[] = [
       return {
         values: { '<name>': 'ordres', '<destination>': 'orders' },
         intended: ({ destination, consumers }) => (destination === 'ordres' ? ['orders'] : consumers),
-        disorder: { at: ['orders'], warning: /after newer events/ },
+        reorderedAt: ['orders'],
       }
     },
   },

@@ -12,7 +12,7 @@ import {
 import { type Incident, nothing, type Reader, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 
-interface Mistake extends Pick<Incident, 'intended' | 'disorder'> {
+interface Mistake extends Pick<Incident, 'intended' | 'reorderedAt'> {
   /** The consumer that missed events. */
   readonly consumer: string
   /** A destination that received them. */
@@ -90,7 +90,7 @@ export const mistakeRows: readonly Row[] = [
       consumer: 'warehouse',
       destination: 'ordered',
       correct: () => deploySubscriber(shop, 'warehouse', { OrderPlaced: 'apply', OrderPaid: 'apply' }),
-      disorder: { at: ['warehouse'], warning: /after newer events/ },
+      reorderedAt: ['warehouse'],
     }
   }),
   buildRepairRow('a type left one consumer before it reached the other', async (shop) => {
