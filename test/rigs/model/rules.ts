@@ -1,5 +1,5 @@
 // The outbox's invariants. Each rule checks a fact before it's applied to the model and throws on a violation. The
-// promise numbers refer to docs/contributing/promises.md. test/rigs/mutants/model.ts has a mutant for each rule.
+// promise numbers refer to docs/contributing/promises.md.
 import { deepStrictEqual, strictEqual } from 'node:assert'
 import type { Batch, ByFact, Facts, StatusRow } from './facts.js'
 import { formatModelEntry, type Entry, type Event, type Model } from './model.js'

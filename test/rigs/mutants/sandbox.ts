@@ -20,8 +20,6 @@ async function copyCheckout(root: string, cleanUp: CleanUp): Promise<Checkout> {
   const directory = await cleanUp.directory()
   await cp(root, directory, { recursive: true, filter: (source) => !NOT_COPIED.has(path.relative(root, source)) })
   await symlink(path.join(root, 'node_modules'), path.join(directory, 'node_modules'))
-  // The upgrade tests build earlier releases from the history.
-  await symlink(path.join(root, '.git'), path.join(directory, '.git'))
 
   return {
     directory,
@@ -53,7 +51,7 @@ export interface Sandbox {
 }
 
 /** Tests in other folders run without `dist`. If one of their killers needs it, the baseline fails and the run stops. */
-const FOLDERS_WITH_BUILD: readonly string[] = ['e2e', 'infra', 'upgrade']
+const FOLDERS_WITH_BUILD: readonly string[] = ['e2e', 'infra']
 
 const getNeeds = (mutant: Mutant): Needs => ({
   build: mutant.killers.some(({ file }) => FOLDERS_WITH_BUILD.includes(getTestFolder(file))),
