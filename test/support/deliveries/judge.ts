@@ -1,4 +1,4 @@
-// Checks for lost, reordered and delayed events. The soak, the chaos rig, the race tests and the benchmarks all collect
+// Checks for lost, reordered and delayed events. The chaos rig, the race tests and the benchmarks all collect
 // entries and evaluate them here.
 
 export interface Interval {

@@ -1,6 +1,5 @@
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { RunTools } from '../../../scripts/support/cleanup.js'
 import { stackSettings } from '../../../src/config/stack-settings.js'
 
@@ -9,26 +8,6 @@ const RELAY_CPU_SHARE = stackSettings.relayMemory.default / 1769
 const RUN_MS = 10
 /** Linux reports CPU time in units of 10 ms. */
 const TICK_MS = 10
-
-/** Throttles processes by pausing them in proportion to their actual run time, since timers fire late under load. */
-export function holdToCpuShare(tools: RunTools, signalAll: (signal: 'SIGSTOP' | 'SIGCONT') => void): void {
-  const ended = new AbortController()
-  const throttle = async (): Promise<void> => {
-    while (!ended.signal.aborted) {
-      const startMs = performance.now()
-      await pause(RUN_MS)
-      signalAll('SIGSTOP')
-      await pause((performance.now() - startMs) * (1 / RELAY_CPU_SHARE - 1))
-      signalAll('SIGCONT')
-    }
-  }
-
-  const throttling = throttle()
-  tools.atEnd(() => {
-    ended.abort()
-    return throttling
-  })
-}
 
 /**
  * Stops a process whenever it has used more than the relay's CPU share, like a cgroup quota. It counts the CPU time of

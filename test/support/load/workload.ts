@@ -1,4 +1,4 @@
-// The events and delays that the benchmarks and the soak test share.
+// The events and delays that the benchmarks share.
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 
 export const DESTINATION = 'queue'
