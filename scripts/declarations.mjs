@@ -6,7 +6,7 @@ import { entryPoints, root } from './build.mjs'
 const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile)
 
 /**
- * Loads only the CDK core because the index imports 40 MB of service types. `npm run types` verifies that we import
+ * Loads only the CDK core because the index imports 40 MB of service types. `npm run lint` verifies that we import
  * nothing else from the index.
  */
 export const cdkCoreOnly = { 'aws-cdk-lib': [path.join(root, 'node_modules/aws-cdk-lib/core/index.d.ts')] }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 
-// These files assert what the public types accept and reject. `npm run types` checks only the first two, and with
+// These files assert what the public types accept and reject. `npm run lint` checks only the first two, and with
 // TypeScript 7.
 const typeTests = [
   'test/types/services.ts',

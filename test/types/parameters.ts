@@ -1,4 +1,4 @@
-// The parameters that the Data API client accepts and rejects. `npm run types` compiles this file, but it never runs.
+// The parameters that the Data API client accepts and rejects. `npm run lint` compiles this file, but it never runs.
 /* oxlint-disable typescript/no-unnecessary-type-parameters, typescript/unbound-method -- only the types matter here */
 import { expectTypeOf } from 'vitest'
 import type {

@@ -1,4 +1,4 @@
-// Code that services have written against released types. `npm run types` compiles it, but it never runs.
+// Code that services have written against released types. `npm run lint` compiles it, but it never runs.
 /* oxlint-disable typescript/no-unnecessary-type-parameters, typescript/unbound-method -- only the types matter here */
 import type postgres from 'postgres'
 import { expectTypeOf, vi } from 'vitest'

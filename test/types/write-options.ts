@@ -1,4 +1,4 @@
-// Checked by `npm run types` but never run.
+// Checked by `npm run lint` but never run.
 import { vi } from 'vitest'
 import * as onDataApi from '../../src/client/drivers/data-api.js'
 import * as onDrizzle from '../../src/client/drivers/drizzle.js'

@@ -43,7 +43,7 @@ const numbers = {
 } as const
 
 /**
- * Parses the arguments of `npm run chaos`. Returns undefined for `--help`.
+ * Parses the arguments of `npm run rig -- chaos`. Returns undefined for `--help`.
  *
  * @param newSeed - the default seed
  * @throws Error with the option, its value and the allowed values.
@@ -131,7 +131,7 @@ export function wholeNumber(
 export function usage(): string {
   const formatOption = (name: string, doc: string) => `  --${name.padEnd(12)} ${doc}`
   return [
-    'npm run chaos -- [options]',
+    'npm run rig -- chaos [options]',
     ...Object.entries(numbers).map(([name, option]) =>
       formatOption(name, option.default === undefined ? option.doc : `${option.doc} (default ${option.default})`),
     ),

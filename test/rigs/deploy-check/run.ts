@@ -1,4 +1,4 @@
-// `npm run deploy-check` deploys the stack to MiniStack, a third-party AWS emulator, and tests it against the local
+// `npm run rig -- deploy-check` deploys the stack to MiniStack, a third-party AWS emulator, and tests it against the local
 // Data API. Requires Python 3.10 with venv, or the path to MiniStack in OUTBOX_MINISTACK. The last line of output is `N
 // passed, N failed`. For limitations, see docs/contributing/aws.md.
 import { parseArgs } from 'node:util'

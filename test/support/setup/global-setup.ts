@@ -47,7 +47,7 @@ async function start(): Promise<Services> {
 }
 
 /**
- * The e2e and infra tests run the bundles that are shipped. `npm run mutants` skips the build for tests that do not.
+ * The e2e and infra tests run the bundles that are shipped. `npm run rig -- mutants` skips the build for tests that do not.
  */
 export async function buildHandlers(): Promise<void> {
   if (process.env.OUTBOX_TEST_WITHOUT_BUILD !== undefined) {

@@ -4,7 +4,7 @@ import { runScript } from '../../../../scripts/support/script.js'
 import { wholeNumber } from '../options.js'
 import { runFanOut, findFanOutViolations } from './rig.js'
 
-const usage = 'npm run chaos:fan-out -- [--events 50000] [--keys 1000] [--relays 2]'
+const usage = 'npm run rig -- chaos/fan-out [--events 50000] [--keys 1000] [--relays 2]'
 
 await runScript('fan-out', async (tools) => {
   const string = { type: 'string' } as const
