@@ -37,7 +37,7 @@ for (const family of familyNames) {
           'Now:',
           ...calls.map(describeCall),
         ]
-        if (!isDeepStrictEqual(outcome, previousOutcome) && mayDiffer(previousRelease, previousCalls[0]!)) {
+        if (!isDeepStrictEqual(outcome, previousOutcome) && mayDiffer(previousRelease, previousCalls)) {
           expect(brokenRules(calls), report.join('\n')).toEqual([])
         } else {
           expect(outcome, report.join('\n')).toEqual(previousOutcome)

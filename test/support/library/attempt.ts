@@ -1,7 +1,7 @@
 // Each row, event and inbox record has a mark, such as "event 3 of attempt 1", that identifies it in the database.
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import type { DataApiTransaction } from '../../../src/client/drivers/data-api.js'
-import { lockRow, type PlanDatabase } from './database.js'
+import type { PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
 import { mustAwaitCalls, mustRethrowFailedStart } from './limits.js'
 import { FROM_HELD_ROW, type LockWait } from './lock-wait.js'
@@ -34,26 +34,24 @@ export interface Game {
 /** What the attempts of one call have in common. */
 export interface CallState {
   readonly lockWait: LockWait | undefined
-  /** Whether an attempt has removed the events from the object outside the callback. */
-  areOutsideEventsTaken: boolean
+  /** Whether the call delivers a replay. */
+  readonly isReplay: boolean
 }
 
 /** The library rolls back a nested transaction when its callback throws. */
 const ROLL_BACK = new Error('the caller rolls back')
 
-/** A rerun is only compared if it gets the same results, so it must also take the lock that leads to the deadlock. */
-const locksInEveryAttempt = ({ plan, database }: Game): boolean =>
-  plan.hasOutsideEvents === true && plan.trouble.kind === 'deadlock' && database.engine === 'mysql'
-
 /** Runs a plan's steps once as the transaction callback and records what the caller observed. */
 export class Attempt {
   /**
-   * The marks of the steps that succeeded and were not rolled back to a savepoint. A commit must store exactly these.
-   * A write counts as successful until the caller learns otherwise.
+   * The marks of the statements that succeeded and of all writes, except those that were rolled back to a savepoint.
+   * A commit must store exactly these.
    */
   kept: string[]
-  /** The errors that the caller got, except for the writer's rejections that it handled. */
+  /** The errors that the caller got, except for the writer's expected rejections. */
   readonly errors: unknown[] = []
+  /** Whether one of those errors came while no rejected write could explain it. */
+  hasUnprovokedError = false
   readonly writes: Writes
   /** The calls that might outlast the caller's function. These promises never reject. */
   readonly overlappingCalls: Promise<unknown>[] = []
@@ -85,30 +83,43 @@ export class Attempt {
   constructor(
     private readonly game: Game,
     private readonly state: CallState,
-    private readonly outerTx: unknown,
+    readonly outerTx: unknown,
     private readonly number: number,
     private readonly trouble: PlannedFault,
   ) {
     this.#tx = outerTx
-    this.writes = new Writes(game, state, this)
+    this.writes = new Writes(game, this)
     this.kept = game.plan.role === 'consumer' ? ['record of message'] : []
     this.#pointsUntilFault = 'at' in trouble ? trouble.at % countFaultPoints(game.plan.steps) : Infinity
   }
 
-  async run(): Promise<void> {
+  get isReplay(): boolean {
+    return this.state.isReplay
+  }
+
+  /** Whether the transaction has a rejected write that no rollback to a savepoint has undone. */
+  get hasRejectedWrite(): boolean {
+    return this.kept.some((mark) => this.writes.rejectedMarks.has(mark))
+  }
+
+  noteError(error: unknown): void {
+    if (!this.writes.rejections.has(error)) {
+      this.errors.push(error)
+      this.hasUnprovokedError ||= !this.hasRejectedWrite
+    }
+  }
+
+  async run(): Promise<Error | undefined> {
     const { trouble, game } = this
     const { steps } = game.plan
     const finalWrites = steps.slice(steps.findLastIndex((step) => !isNeverAwaited(step)) + 1).filter(isNeverAwaited)
 
     try {
-      if (locksInEveryAttempt(game)) {
-        await this.#send('driver', lockRow(1))
-      }
       await this.#runSteps(steps.slice(0, steps.length - finalWrites.length))
       await this.writes.awaitEarlier(this.#catchIfPlanned)
       await this.#throttledCall?.finish().catch((error: unknown) => this.#failThrottledCall(error))
     } catch (error) {
-      this.errors.push(error)
+      this.noteError(error)
       // The Data API would reject the rollback during the retry.
       await this.#throttledCall?.finish().catch(() => undefined)
       if (mustAwaitCalls(game)) {
@@ -122,7 +133,8 @@ export class Attempt {
       this.writes.start(this.#prepareWrite(write))
     }
     if (trouble.kind === 'caller throws') {
-      throw new Error('the caller throws')
+      const error = new Error('the caller throws')
+      return trouble.returnsError && game.plan.role === 'consumer' ? error : Promise.reject(error)
     }
 
     this.hasReturned = true
@@ -132,6 +144,7 @@ export class Attempt {
     } else {
       this.#loseNextCallIfDue()
     }
+    return undefined
   }
 
   async #runSteps(steps: readonly Step[]): Promise<void> {
@@ -148,7 +161,7 @@ export class Attempt {
       } else if (step.kind === 'savepoint') {
         await this.#inSavepoint(step)
       } else if (step.kind === 'control') {
-        await this.#control(step)
+        await this.#control(step).catch(this.#catchIfPlanned)
       } else {
         await this.#once(step)
       }
@@ -200,7 +213,7 @@ export class Attempt {
       if (this.#mustRethrow) {
         throw error
       }
-      this.errors.push(error)
+      this.noteError(error)
     }
     await this.#sendStep(by, `ROLLBACK TO SAVEPOINT ${name}`)
     this.kept = keptBefore
@@ -231,7 +244,7 @@ export class Attempt {
         throw error
       }
       if (error !== ROLL_BACK) {
-        this.errors.push(error)
+        this.noteError(error)
       }
       this.kept = keptBefore
     }
@@ -243,16 +256,17 @@ export class Attempt {
     const { driver, database } = this.game
     if (action === 'tx.commit()' && driver.name === '/data-api') {
       this.#loseNextCallIfDue()
-      await (this.#tx as DataApiTransaction).commit().then(() => (this.hasEndedEarly = true), this.#catchIfPlanned)
+      await (this.#tx as DataApiTransaction).commit()
+      this.hasEndedEarly = true
       return
     }
 
     const sql = action === 'DDL' ? 'DROP TABLE IF EXISTS missing' : action.replace('tx.commit()', 'COMMIT')
     await this.#sendStep('driver', sql)
-    this.hasEndedEarly ||= database.engine === 'mysql' || sql === 'COMMIT' || sql === 'ROLLBACK'
+    this.hasEndedEarly ||= database.engine === 'mysql' || /^(COMMIT|ROLLBACK)/.test(sql)
     if (action === 'BEGIN') {
       this.#keptAtBegin = [...this.kept]
-    } else if (action === 'ROLLBACK') {
+    } else if (action.startsWith('ROLLBACK')) {
       this.kept = [...this.#keptAtBegin]
     }
   }
@@ -298,10 +312,7 @@ export class Attempt {
       await this.#throttle(trouble)
     }
     if ('by' in trouble) {
-      const options = { hasLockedFirstRow: locksInEveryAttempt(this.game) }
-      await this.game.database
-        .fail(trouble.kind, (sql) => this.#send(trouble.by, sql), options)
-        .catch(this.#catchIfPlanned)
+      await this.game.database.fail(trouble.kind, (sql) => this.#send(trouble.by, sql)).catch(this.#catchIfPlanned)
     }
   }
 
@@ -342,19 +353,21 @@ export class Attempt {
 
   /** The caller ignores the error if it has already rolled back the call's savepoint. */
   #failThrottledCall(error: unknown): void {
-    const index = this.kept.findIndex((mark) => mark.endsWith(THROTTLED_MARK))
-    if (index !== -1) {
-      this.kept.splice(index, 1)
-      this.#catchIfPlanned(error)
+    const mark = this.kept.find((keptMark) => keptMark.endsWith(THROTTLED_MARK))
+    if (mark === undefined) {
+      this.noteError(error)
+      return
     }
+
+    if (mark.startsWith('row')) {
+      this.kept.splice(this.kept.indexOf(mark), 1)
+    }
+    this.#catchIfPlanned(error)
   }
 
   #sendStep(by: Sender, sql: string): Promise<unknown> {
     const { plan, database } = this.game
-    return this.#send(
-      plan.usesSecondClient ? by : 'driver',
-      addComment(sql, plan.comment, database.engine, this.number),
-    )
+    return this.#send(plan.usesSecondClient ? by : 'driver', addComment(sql, plan.comment, database.engine))
   }
 
   #send(by: Sender, sql: string): Promise<unknown> {
@@ -381,14 +394,10 @@ export class Attempt {
     if (!plan.catchesErrors || (driver.name === 'joinTransaction' && this.trouble.kind === 'lost call')) {
       throw error
     }
-    if (!this.writes.rejections.has(error)) {
-      this.errors.push(error)
-    }
+    this.noteError(error)
   }
 
   #newMark(kind: 'row' | 'event'): string {
-    const mark = `${kind} ${++this.#markCount}`
-    // The library only compares a rerun with an attempt that sent the same SQL.
-    return this.game.plan.hasOutsideEvents === true ? mark : `${mark} of attempt ${this.number}`
+    return `${kind} ${++this.#markCount} of attempt ${this.number}`
   }
 }

@@ -65,7 +65,7 @@ export class PlanDatabase {
     return new PlanDatabase(engine, api, url, query, await connect())
   }
 
-  /** Returns the marks of a plan's rows, events and inbox records, from one snapshot. */
+  /** Returns the marks of a plan's rows, events and inbox records, from one snapshot. Omits the records of replays. */
   async storedBy(planId: number): Promise<string[]> {
     const text = this.engine === 'mysql' ? 'char' : 'text'
     const rows = await this.query(`
@@ -74,7 +74,8 @@ export class PlanDatabase {
       SELECT CAST(event_type AS ${text}) FROM outbox.events WHERE aggregate_id = '${planId}'
       UNION ALL
       SELECT CAST(CONCAT('record of ', event_id) AS ${text}) FROM outbox.inbox_events
-      WHERE consumer = '${CONSUMER}' AND event_id IN (${INBOX_EVENTS.map((event) => `'${event}/${planId}'`).join(', ')})`)
+      WHERE consumer = '${CONSUMER}' AND replay_id = ''
+        AND event_id IN (${INBOX_EVENTS.map((event) => `'${event}/${planId}'`).join(', ')})`)
     return rows.map(({ mark }) => String(mark).replace(`/${planId}`, ''))
   }
 
@@ -98,12 +99,8 @@ export class PlanDatabase {
     return Number(row?.['Value'])
   }
 
-  /** Sends statements that cause the specified error. For a deadlock, MySQL needs a lock on the first row. */
-  async fail(
-    kind: 'duplicate key' | 'locked row' | 'deadlock',
-    send: Send,
-    { hasLockedFirstRow = false } = {},
-  ): Promise<unknown> {
+  /** Sends statements that cause the specified error. */
+  async fail(kind: 'duplicate key' | 'locked row' | 'deadlock', send: Send): Promise<unknown> {
     if (kind === 'duplicate key') {
       return send('INSERT INTO locks VALUES (4)')
     }
@@ -116,9 +113,7 @@ export class PlanDatabase {
     }
 
     // MySQL rolls back the transaction that has changed fewer rows, whichever of them closes the cycle.
-    if (!hasLockedFirstRow) {
-      await send(lockRow(1))
-    }
+    await send(lockRow(1))
     for (const sql of ['BEGIN', `INSERT INTO ballast VALUES ${'(1), '.repeat(200)}(1)`, lockRow(2)]) {
       await this.rival.query(sql)
     }

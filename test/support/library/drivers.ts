@@ -18,9 +18,10 @@ import type { PoolConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { afterAll } from 'vitest'
 import type { DataApiDatabase, DataApiTransaction } from '../../../src/client/drivers/data-api.js'
-import type { PrunableInbox } from '../../../src/client/inbox/inbox.js'
+import type { HandleOptions, PrunableInbox } from '../../../src/client/inbox/inbox.js'
 import type { Outbox } from '../../../src/client/writer/outbox.js'
 import type { Clock } from '../../../src/core/model/clock.js'
+import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { startTcpProxy } from '../network/tcp-proxy.js'
 import { loadEntryPoint, type Build, type EntryPoint } from './builds.js'
@@ -58,8 +59,10 @@ export interface Driver<Tx = unknown> {
   readonly rejectsControlSql?: boolean
   readonly outbox: Outbox<Tx>
   readonly inbox: PrunableInbox<Tx>
-  /** Runs a service's transaction. */
-  transaction(work: (tx: Tx) => Promise<unknown>): Promise<unknown>
+  /** Runs a service's transaction. Only `/data-api` uses the options. */
+  transaction(work: (tx: Tx) => Promise<unknown>, options?: { readonly maxAttempts: number }): Promise<unknown>
+  /** Delivers an event to a handler using `eventHandler`. */
+  deliver(event: ReceivedEvent, handler: (tx: Tx) => Promise<unknown>, options: HandleOptions): Promise<void>
   send(tx: Tx, sql: string): Promise<unknown>
   /** Runs `work` in a nested transaction. */
   nest?: ((tx: Tx, work: (tx: Tx) => Promise<unknown>) => Promise<unknown>) | undefined
@@ -85,9 +88,11 @@ export async function createDriver<Tx>(
   { database, ...library }: Library<Tx>,
   network: Network,
 ): Promise<Driver> {
-  const { createOutbox, createInbox } = await loadEntryPoint(build, library.entry)
+  const { createOutbox, createInbox, eventHandler } = await loadEntryPoint(build, library.entry)
   const inbox = createInbox({ consumer: CONSUMER, database: database as never })
-  return { name, share, outbox: createOutbox(), inbox, ...library, ...network } as Driver
+  const deliver: Driver['deliver'] = (event, handler, options) =>
+    eventHandler(inbox, { '*': (_, tx) => handler(tx) })(event, options)
+  return { name, share, outbox: createOutbox(), inbox, deliver, ...library, ...network } as Driver
 }
 
 /** Returns a URL for direct connections and a way to break them. `commit` is the library's spelling of the statement. */
@@ -186,7 +191,7 @@ async function dataApiLibrary({ target }: PlanDatabase, build: Build, client: RD
     entry: 'data-api',
     usesPg: false,
     database,
-    transaction: (work) => database.transaction(work),
+    transaction: (work, options) => database.transaction(work, options),
     send: (tx, sql) => tx.execute(sql),
   }
 }
@@ -255,7 +260,7 @@ const pgLibrary = (database: pg.Pool): Library<pg.ClientBase> => ({
   database,
   transaction: async (work) => {
     const client = await database.connect()
-    return commitOrClose(client, work, () => client.release(true))
+    return commitOrRollBack(client, work, () => client.release(true))
   },
   send: (tx, sql) => tx.query(sql),
 })
@@ -266,7 +271,7 @@ const mysql2Library = (pool: mysql.Pool): Library<PoolConnection> => ({
   database: pool.promise(),
   transaction: async (work) => {
     const connection = await pool.promise().getConnection()
-    return commitOrClose(connection, work, () => connection.destroy())
+    return commitOrRollBack(connection, work, () => connection.destroy())
   },
   send: (tx, sql) => tx.query(sql),
 })
@@ -296,7 +301,8 @@ function kyselyLibrary(dialect: Dialect): Library<Kysely<object>> {
   }
 }
 
-async function commitOrClose<Tx extends { query(sql: string): Promise<unknown>; release(): void }, Value>(
+/** Reuses the connection after a rollback so that the next transaction meets anything that this one left behind. */
+async function commitOrRollBack<Tx extends { query(sql: string): Promise<unknown>; release(): void }, Value>(
   tx: Tx,
   work: (tx: Tx) => Promise<Value>,
   close: () => void,
@@ -308,7 +314,7 @@ async function commitOrClose<Tx extends { query(sql: string): Promise<unknown>; 
     tx.release()
     return value
   } catch (error) {
-    close()
+    await tx.query('ROLLBACK').then(() => tx.release(), close)
     throw error
   }
 }

@@ -1,59 +1,39 @@
-// The changes to what a plan stores or throws that we made on purpose. Each one needs an upgrade note. You can delete
-// an entry once the ledger has a release that includes the change.
+// The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade note.
+// After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
-import { hasDroppedEnd } from './limits.js'
-import { exceedsRequestSize, isNeverAwaited, type Step } from './plans.js'
+import { hasControlStep } from './plans.js'
 import type { Call } from './player.js'
 
-interface IntendedDifference {
-  readonly description: string
-  /** The releases that have the old behavior. */
-  readonly releases: readonly ReleasedCommit[]
-  /** Receives the plan's first call on the release. */
-  readonly appliesTo: (call: Call) => boolean
+const RELEASE: ReleasedCommit = 'c23bd736'
+
+/** Each entry receives a plan's calls on the release. */
+const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => boolean>> = {
+  'a failed write makes the commit fail, unless it was rolled back to a savepoint': (calls) =>
+    listAttempts(calls).some(({ kept, writes }) => kept.some((mark) => writes.failedMarks.has(mark))),
+
+  'a duplicate key throws by default': (calls) => listAttempts(calls).some(({ writes }) => writes.hasAcceptedDefect),
+
+  'a function runs once per call, unless a service specifies maxAttempts': (calls) =>
+    calls.some(({ plan, attempts }) => plan.maxAttempts === undefined && attempts.length > 1),
+
+  "/data-api refuses a statement that ends the transaction, and a handler's commit": ([first]) =>
+    first?.driver.entry === 'data-api' && hasControlStep(first.plan),
+
+  'a redelivery fails after a half commit': ([first]) =>
+    first?.error !== undefined && first.attempts.some(({ hasEndedEarly }) => hasEndedEarly),
+
+  'createRdsDataClient() fails the commit of an aborted transaction': ([first]) =>
+    first?.driver.throttler !== undefined && first.error === undefined && first.stored.length === 0,
+
+  "a handler's returned error counts as thrown": ([first]) =>
+    first?.trouble.kind === 'caller throws' && first.trouble.returnsError && first.plan.role === 'consumer',
+
+  'a replay also records its original': ([first]) => first?.plan.isReplay === true,
 }
 
-const intendedDifferences: readonly IntendedDifference[] = [
-  {
-    description: 'the inbox closes a connection whose rollback or queued commit timed out',
-    releases: ['7fed6d97', 'f0597f63'],
-    // With Prisma, the inbox watches the whole pool, so this also applies to a service that shares it.
-    appliesTo: (call) => (call.plan.role === 'consumer' || call.driver.entry === 'prisma') && hasDroppedEnd(call),
-  },
-  {
-    description: "comments and strings don't exempt a rerun from being stopped",
-    releases: ['7fed6d97', 'f0597f63'],
-    appliesTo: ({ plan, attempts }) =>
-      attempts.some(({ writes }) => writes.hasLostEvents) && (plan.comment !== undefined || plan.text !== ''),
-  },
-  {
-    description: "the commit fails with an oversized write that's caught but not awaited",
-    releases: ['f0597f63'],
-    appliesTo: ({ plan }) =>
-      plan.steps.some((step) => isNeverAwaited(step) && step.handling === 'caught' && exceedsRequestSize(step)),
-  },
-  {
-    description: 'an oversized write fails later, so Promise.all reports an invalid write first',
-    releases: ['f0597f63'],
-    appliesTo: ({ plan }) => plan.steps.some(combinesOversizedAndInvalidWrites),
-  },
-  {
-    description: 'createRdsDataClient() retries a throttled call',
-    releases: ['7fed6d97', 'f0597f63'],
-    appliesTo: ({ trouble }) => trouble.kind === 'throttling',
-  },
-]
+const listAttempts = (calls: readonly Call[]) => calls.flatMap(({ attempts }) => attempts)
 
-function combinesOversizedAndInvalidWrites(step: Step): boolean {
-  const writes = step.kind === 'all' ? step.members.filter((member) => member.kind === 'write') : []
-  return (
-    writes.some(exceedsRequestSize) && writes.some((write) => write.defect !== undefined && !exceedsRequestSize(write))
-  )
-}
-
-/** Returns whether an intended change can explain why this call's outcome in `release` differs from today's. */
-export function mayDiffer(release: string, call: Call): boolean {
-  return intendedDifferences.some(
-    ({ releases, appliesTo }) => releases.some((commit) => release.startsWith(commit)) && appliesTo(call),
-  )
+/** Returns whether an intended change can explain why the outcome of these calls in `release` differs from today's. */
+export function mayDiffer(release: string, calls: readonly Call[]): boolean {
+  return release.startsWith(RELEASE) && Object.values(intendedDifferences).some((appliesTo) => appliesTo(calls))
 }

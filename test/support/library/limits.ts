@@ -1,93 +1,129 @@
-// The limits that the manual documents. They're the only exceptions to the rules in rules.ts, and each one quotes its
-// page so that library.test.ts fails if the manual stops stating it.
-import type { Game } from './attempt.js'
+// What the library can't guarantee. `limits` has the only exceptions to the rules in rules.ts, and the predicates after
+// it keep plans from doing what a library doesn't support.
+import type { Attempt, Game } from './attempt.js'
 import type { Driver } from './drivers.js'
-import { exceedsRequestSize, type WriteStep } from './plans.js'
+import type { Plan, Step } from './plans.js'
 import type { Call } from './player.js'
-
-const WRITING = 'docs/reference/writing.md'
-const CONSUMING = 'docs/reference/consuming.md'
+import type { RuleName } from './rules.js'
 
 /** Allows for a plan's leading comment. */
 const ENDING_STATEMENT = /^(\/\*.*?\*\/|--.*\n)?(rollback|commit|release)/i
 
-export const limits = {
-  restart: { page: WRITING, text: "Don't send `BEGIN`, `COMMIT` or `ROLLBACK` as SQL" },
-  earlyEnd: { page: CONSUMING, text: 'If a handler ends its transaction' },
-  unseenDeadlock: { page: WRITING, text: 'rolls back the entire transaction, and later statements autocommit' },
-  stoppedRerun: { page: WRITING, text: '`transaction` rolls it back, stops retrying and throws the error' },
-  rerunWithOtherResults: { page: WRITING, text: 'If the results differ and the rerun repeats its changes' },
-  rerunWithoutChangedRows: { page: WRITING, text: 'The rerun reports no changed rows' },
-  rerunAfterCaughtError: { page: WRITING, text: 'catches a database error' },
-  caughtInvalidEvent: { page: WRITING, text: 'your other changes commit without the events' },
-  errorAfterJoin: { page: WRITING, text: 'If you use `joinTransaction`, roll back after any database error' },
-  lateStatement: { page: CONSUMING, text: 'a statement can still run after the rollback' },
-  unawaitedWrite: { page: CONSUMING, text: 'If you forget to await a write, `handle` waits for it before committing' },
-  failedNestedStart: { page: CONSUMING, text: "if it can't start a nested one" },
-  overlapOnDataApi: { page: WRITING, text: 'with Drizzle you must await each statement before sending the next' },
-  retryByDatabase: { page: WRITING, text: "doesn't hold back the calls that you send with the client" },
-  rollbackWhileRunning: { page: WRITING, text: 'The Data API rejects a rollback while a statement is running' },
-  deadlineDuringRecord: {
-    page: CONSUMING,
-    text: 'stays locked if the deadline passes while the inbox is inserting it',
-  },
-  serviceQueryTimeout: {
-    page: 'docs/guide/other-libraries.md',
-    text: "the writer can't protect your service's transactions",
-  },
-  abortedConnection: {
-    page: 'docs/reference/limits.md',
-    text: "After a nested transaction times out in TypeORM, the connection's next transaction can fail",
-  },
-} as const
+interface Limit {
+  readonly description: string
+  /** Receives the plan's first call, and the attempts of all its calls. */
+  readonly appliesTo: (first: Call, attempts: readonly Attempt[]) => boolean
+  readonly waives: readonly RuleName[]
+}
 
-/** The limits that change what a call stores. rules.ts describes the expected outcome of each. */
-export type OutcomeLimit = Extract<
-  keyof typeof limits,
-  | 'restart'
-  | 'earlyEnd'
-  | 'unseenDeadlock'
-  | 'stoppedRerun'
-  | 'rerunWithOtherResults'
-  | 'rerunWithoutChangedRows'
-  | 'rerunAfterCaughtError'
-  | 'serviceQueryTimeout'
->
+export const limits: readonly Limit[] = [
+  {
+    description:
+      'On MySQL, Prisma hides its connection, so we cannot stop its commit. If the caller catches the error of a ' +
+      'write, the change commits without those events.',
+    appliesTo: ({ database, driver }, attempts) =>
+      database.engine === 'mysql' &&
+      driver.entry === 'prisma' &&
+      attempts.some(({ kept, writes }) => kept.some((mark) => writes.failedMarks.has(mark))),
+    waives: ['all or nothing', 'a commit stores everything', 'a delivery takes effect or fails'],
+  },
+  {
+    description:
+      'PostgreSQL reports the commit of an aborted transaction as a success. If a service catches a database error ' +
+      'without a savepoint, nothing is stored, but only /data-api, createRdsDataClient() and postgres.js throw.',
+    appliesTo: ({ database, driver, plan, trouble, attempts, stored }) =>
+      database.engine === 'postgres' &&
+      !libraryCommits({ driver, plan }) &&
+      driver.throttler === undefined &&
+      driver.name !== 'postgres.js' &&
+      trouble.kind !== 'none' &&
+      attempts.some(({ errors }) => errors.length > 0) &&
+      stored.length === 0,
+    waives: ['a commit stores everything'],
+  },
+  {
+    description:
+      'On MySQL, we can only stop the commit of a joined transaction by rolling all of it back, so a savepoint ' +
+      'does not rescue it after a failed write.',
+    appliesTo: ({ database, driver, attempts }) =>
+      database.engine === 'mysql' &&
+      driver.name === 'joinTransaction' &&
+      attempts.some(({ writes }) => writes.rejections.size > 0),
+    waives: ['no failure without a cause'],
+  },
+  {
+    description:
+      "/data-api doesn't see a second client's rollback to a savepoint, so a failed write still fails the commit.",
+    appliesTo: ({ driver, plan }, attempts) =>
+      driver.name === '/data-api' &&
+      plan.usesSecondClient &&
+      hasSavepointBySecondClient(plan.steps) &&
+      attempts.some(({ writes }) => writes.failedMarks.size > 0),
+    waives: ['no failure without a cause'],
+  },
+  {
+    description:
+      'After a deadlock, MySQL rolls back and autocommits each later statement. If we cannot see the error and the ' +
+      'caller continues, those statements are stored. They are stored again if the event is redelivered.',
+    appliesTo: hadUnseenDeadlock,
+    waives: [
+      'all or nothing',
+      'never twice',
+      'a commit stores everything',
+      'a delivery takes effect or fails',
+      'an error stores nothing',
+    ],
+  },
+  {
+    description:
+      'Only /data-api can refuse a statement that ends the transaction, and a service can still call tx.commit(). ' +
+      'The steps before a commit stay stored if a later one fails.',
+    appliesTo: ({ driver, plan }, attempts) =>
+      attempts.some(({ hasEndedEarly }) => hasEndedEarly) && (driver.entry !== 'data-api' || callsCommit(plan)),
+    waives: ['all or nothing', 'an error stores nothing', 'no failure without a cause'],
+  },
+  {
+    description:
+      "A handler's ROLLBACK also removes the record of its event. Every delivery fails, and the statements after " +
+      'the ROLLBACK autocommit each time. With /data-api, the ROLLBACK is refused instead.',
+    appliesTo: ({ driver, plan }) =>
+      driver.entry !== 'data-api' && plan.steps.some((step) => step.kind === 'control' && step.action === 'ROLLBACK'),
+    waives: ['never twice'],
+  },
+  {
+    description:
+      "pg's query_timeout can remove the end of a transaction or savepoint from the queue. In a service, other " +
+      'libraries then reuse the connection, so a later commit can store the failed steps.',
+    appliesTo: ({ plan, driver, lockWait }) =>
+      plan.role === 'service' &&
+      driver.name !== 'pg' &&
+      lockWait?.timedOutSql.some((sql) => ENDING_STATEMENT.test(sql)) === true,
+    waives: ['all or nothing', 'a commit stores everything', 'an error stores nothing'],
+  },
+  {
+    description:
+      'TypeORM still counts a savepoint whose end timed out, so it ends that savepoint instead of the transaction. ' +
+      "If the savepoint no longer exists, a service's connection returns to the pool in an aborted transaction.",
+    appliesTo: ({ plan, driver, error }) =>
+      plan.role === 'service' &&
+      driver.name === 'TypeORM' &&
+      /savepoint "typeorm_\d+" does not exist/.test(String(error)),
+    waives: ['the next transactions commit'],
+  },
+]
 
-export const libraryCommits = ({ driver, plan }: Pick<Game, 'driver' | 'plan'>): boolean =>
+const hasSavepointBySecondClient = (steps: readonly Step[]): boolean =>
+  steps.some(
+    (step) =>
+      (step.kind === 'savepoint' && step.by === 'second client') ||
+      ('steps' in step && hasSavepointBySecondClient(step.steps)),
+  )
+
+const callsCommit = ({ role, steps }: Plan): boolean =>
+  role === 'service' && steps.some((step) => step.kind === 'control' && step.action === 'tx.commit()')
+
+const libraryCommits = ({ driver, plan }: Pick<Game, 'driver' | 'plan'>): boolean =>
   driver.name === '/data-api' || plan.role === 'consumer'
-
-/** Returns the limit that a plan ran into, based on its first call. */
-export function findLimit(first: Call): OutcomeLimit | undefined {
-  const { plan, driver, attempts } = first
-  if (plan.hasRestart === true) {
-    return 'restart'
-  }
-  if (plan.steps.some(({ kind }) => kind === 'control')) {
-    return 'earlyEnd'
-  }
-  if (hadUnseenDeadlock(first)) {
-    return 'unseenDeadlock'
-  }
-  // Our `pg` service closes its connection after an error, but other libraries return theirs to the pool.
-  if (plan.role === 'service' && driver.name !== 'pg' && hasDroppedEnd(first)) {
-    return 'serviceQueryTimeout'
-  }
-  return attempts.some(({ writes }) => writes.hasLostEvents) ? findRerunLimit(first) : undefined
-}
-
-function findRerunLimit({ plan, database, attempts }: Call): OutcomeLimit {
-  if (attempts.some(({ writes }) => writes.hasTakenEventsAfterError)) {
-    return 'rerunAfterCaughtError'
-  }
-
-  const verbs = plan.steps.flatMap((step) => (step.kind === 'statement' ? [step.verb] : []))
-  // PostgreSQL doesn't report the rows that a procedure changes.
-  if (!verbs.some((verb) => verb.startsWith('INSERT') || (verb === 'CALL' && database.engine === 'mysql'))) {
-    return 'rerunWithoutChangedRows'
-  }
-  return verbs.includes('SELECT random') ? 'rerunWithOtherResults' : 'stoppedRerun'
-}
 
 /** The library only sees errors from `/data-api` and from mysql2 connections that the inbox takes from a pool. */
 export function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [first] }: Call): boolean {
@@ -100,50 +136,23 @@ export function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [
   return plan.role === 'service' || !['mysql2', 'Drizzle', 'TypeORM'].includes(driver.name)
 }
 
-/** Returns whether `query_timeout` removed the end of a transaction or savepoint from the connection's queue. */
-export const hasDroppedEnd = ({ lockWait }: Call): boolean =>
-  lockWait?.timedOutSql.some((sql) => ENDING_STATEMENT.test(sql)) === true
-
-/**
- * `abortedConnection`: TypeORM still counts a savepoint whose end timed out, so it ends that savepoint instead of the
- * transaction. If the savepoint no longer exists, the connection returns to the pool in an aborted transaction.
- */
-export const hasLeftAbortedConnection = ({ driver, error }: Call): boolean =>
-  driver.name === 'TypeORM' && /savepoint "typeorm_\d+" does not exist/.test(String(error))
-
-/**
- * `caughtInvalidEvent`: Returns whether a `catch` on a write lets the transaction commit even if the callback has
- * already returned. An oversized request fails the commit like a database error, unless the error is caught while the
- * commit is still waiting for an earlier write.
- */
-export function mayCommitWithout(
-  write: WriteStep,
-  { isBehindAnotherWrite }: { isBehindAnotherWrite: boolean },
-): boolean {
-  return write.defect !== undefined && (!exceedsRequestSize(write) || isBehindAnotherWrite)
-}
-
-/** `errorAfterJoin`: A write with an idempotency key takes two statements on MySQL, and can fail between them. */
-export const canFailAfterStoring = ({ database, driver }: Game, write: WriteStep): boolean =>
-  database.engine === 'mysql' && driver.name === 'joinTransaction' && write.key !== 'none' && write.defect === undefined
-
-/** `failedNestedStart`: Returns whether the caller must rethrow the error of a nested transaction that didn't start. */
+/** TypeORM rolls back the enclosing transaction if a nested one doesn't start, so the caller must rethrow. */
 export const mustRethrowFailedStart = ({ name }: Driver): boolean => name === 'TypeORM'
 
-/** `overlapOnDataApi` */
+/** The Data API rejects a statement while another is running, and Drizzle doesn't queue them. */
 export const canOverlapCalls = ({ name }: Driver): boolean => name !== 'Drizzle on the Data API'
 
-/** `retryByDatabase` */
+/** While `/data-api` retries a write, it can't hold back the calls of a second client. */
 export const ordersRetriedWrites = ({ entry }: Driver): boolean => entry !== 'data-api'
 
-/** `rollbackWhileRunning`: Only `/data-api` waits for a running statement before it rolls back. */
+/** The Data API rejects a rollback while a statement is running, and only `/data-api` waits for the statement. */
 export const canGiveUpOnCall = ({ name }: Driver): boolean =>
   name !== 'Drizzle on the Data API' && name !== 'joinTransaction'
 
-/** `deadlineDuringRecord`: Drizzle sends its rollback only once, and the Data API rejects it during the insert. */
+/** Drizzle sends its rollback only once, and the Data API rejects it during the insert. */
 export const mayLeaveRecordLocked = ({ driver, trouble, attempts }: Call): boolean =>
   driver.name === 'Drizzle on the Data API' && trouble.kind === 'deadline' && attempts.length === 0
 
-/** `unawaitedWrite` and `lateStatement`: Returns whether the caller must await all calls before it returns or throws. */
+/** We can only wait for an unawaited call if we commit, and MikroORM runs a late statement after its rollback. */
 export const mustAwaitCalls = (game: Pick<Game, 'driver' | 'plan'>): boolean =>
   !libraryCommits(game) || game.driver.name === 'MikroORM'

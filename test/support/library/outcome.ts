@@ -25,10 +25,7 @@ function describeError(error: unknown): Record<string, unknown> | undefined {
   return Object.fromEntries(ERROR_FIELDS.map((field) => [field, (error as Record<string, unknown>)[field]]))
 }
 
-/**
- * A deadline interrupts any step, and a fault can hit any of the calls that overlap. In 0.17.0, a retry races with the
- * later calls.
- */
+/** A deadline interrupts any step, and a fault can hit any of the calls that overlap. */
 export function dependsOnTiming({ trouble, steps }: Plan): boolean {
   return (
     trouble.kind === 'deadline' ||

@@ -6,18 +6,20 @@
  */
 export type Sender = 'driver' | 'second client'
 
-/** The caller inserts an application row, sets a variable or reads a value. See statements.ts for the SQL. */
+/** The caller inserts an application row or sets a variable. See statements.ts for the SQL. */
 export interface StatementStep {
   readonly kind: 'statement'
   readonly by: Sender
-  readonly verb: 'INSERT' | 'INSERT RETURNING' | 'CALL' | 'SET' | 'SELECT' | 'SELECT generated ID' | 'SELECT random'
+  readonly verb: 'INSERT' | 'INSERT RETURNING' | 'CALL' | 'SET'
 }
 
 export interface WriteStep {
   readonly kind: 'write'
   readonly events: number
-  /** The idempotency key of the first event. */
-  readonly key: 'none' | 'new' | 'existing'
+  /** The idempotency key of the first event. With `repeated`, the call has another event with the same key. */
+  readonly key: 'none' | 'new' | 'existing' | 'repeated'
+  /** Whether the caller passes `{ onDuplicate: 'skip' }`. */
+  readonly skipsDuplicates: boolean
   readonly isOrdered: boolean
   /** Why the writer must reject the call. Only `/data-api` limits the size of a request. */
   readonly defect?: 'invalid field' | 'oversized event' | 'oversized request' | 'oversized after encoding' | undefined
@@ -92,7 +94,8 @@ export type PlannedFault =
   | { readonly kind: 'lost commit'; readonly loss: Loss }
   /** A handler that `stalls` waits until the deadline has passed, and then continues. */
   | { readonly kind: 'deadline'; readonly at: number; readonly ms: number; readonly stalls: boolean }
-  | { readonly kind: 'caller throws' }
+  /** A handler that `returnsError` returns its error instead. */
+  | { readonly kind: 'caller throws'; readonly returnsError: boolean }
   | ClientTimeout
   | Throttling
 
@@ -102,11 +105,9 @@ export interface SqlComment {
   /** PostgreSQL has no `#` comments, so it gets `--` instead. */
   readonly marker: '/*' | '--' | '#'
   readonly text: string
-  /** Whether the comment also has a trace ID, which differs between attempts. */
-  readonly hasTraceId: boolean
 }
 
-/** A consumer's steps are the effect of `inbox.handle`. Its event is delivered again if that throws. */
+/** A consumer's steps are its handler. Its event is delivered twice. */
 export type Role = 'service' | 'consumer'
 
 export interface Plan {
@@ -120,10 +121,10 @@ export interface Plan {
   readonly comment: SqlComment | undefined
   /** A string in each statement and payload. */
   readonly text: string
-  /** Whether the caller starts another transaction after ending the first one. */
-  readonly hasRestart?: boolean
-  /** Whether the callback removes its events from an object outside it, which leaves none for a rerun. */
-  readonly hasOutsideEvents?: boolean
+  /** Only `/data-api` has this option, which lets it run a service's callback again. */
+  readonly maxAttempts: number | undefined
+  /** Whether a consumer receives a `replay --again` of its event, and only then the original. */
+  readonly isReplay: boolean
 }
 
 /** Counts the points where a fault can be injected. */
@@ -140,6 +141,8 @@ export const overlapsThrottledCall = (trouble: PlannedFault): boolean =>
 
 export const isNeverAwaited = (step: Step): step is WriteStep & { readonly handling: 'ignored' | 'caught' } =>
   step.kind === 'write' && (step.handling === 'ignored' || step.handling === 'caught')
+
+export const hasControlStep = ({ steps }: Plan): boolean => steps.some(({ kind }) => kind === 'control')
 
 export const exceedsRequestSize = ({ defect }: WriteStep): boolean =>
   defect === 'oversized request' || defect === 'oversized after encoding'

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandleOptions } from '../../../src/client/inbox/inbox.js'
+import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
 import { Attempt, type CallState, type Game } from './attempt.js'
 import type { PlanDatabase } from './database.js'
 import type { Driver } from './drivers.js'
@@ -11,17 +12,18 @@ import { exceedsRequestSize, isNeverAwaited, mapWrites, type Plan, type PlannedF
 export interface Call extends Game {
   /** No fault is injected into a redelivery. */
   readonly trouble: PlannedFault
-  /** The library runs the caller's function again after a transient failure, and not at all for a duplicate. */
+  /** Each run of the caller's function. A duplicate has none. */
   readonly attempts: readonly Attempt[]
   /** Undefined if the call succeeded. */
   readonly error: unknown
   readonly isSkippedAsDuplicate: boolean
   /** The marks that another connection sees after the call and after `nextTransactions`. */
   readonly stored: readonly string[]
-  /** The failed delivery that came before this one. */
-  readonly earlier: Call | undefined
-  /** Only set for a call with a client timeout, which is followed by healthy transactions on the same pool. */
+  /** The deliveries that came before this one. */
+  readonly earlier: readonly Call[]
+  /** Only set for a call with a client timeout. */
   readonly lockWait: LockWait | undefined
+  /** The healthy transactions that use the same pool after a client timeout or a failed write. */
   readonly nextTransactions: readonly NextTransaction[]
 }
 
@@ -35,6 +37,8 @@ const MAX_LATE_CALL_MS = 2_000
 /** How long a transaction waits for the pool's second connection. */
 const MAX_CONNECT_MS = 20_000
 
+const NO_FAULT: PlannedFault = { kind: 'none' }
+
 let plansPlayed = 0
 
 /** Plays a plan and returns its calls. */
@@ -42,13 +46,16 @@ export async function play(database: PlanDatabase, driver: Driver, planned: Plan
   const plan = adaptToDriver(planned, driver)
   const game: Game = { database, driver, plan, id: ++plansPlayed }
   database.api.requests.length = 0
-  const first = await call(game, plan.trouble, undefined)
+  const first = await call(game, plan.trouble, [], plan.isReplay)
+  if (plan.role === 'service') {
+    return [first]
+  }
+
   if (mayLeaveRecordLocked(first)) {
     await database.expireTransactions()
   }
-  return plan.role === 'consumer' && first.error !== undefined
-    ? [first, await call(game, { kind: 'none' }, first)]
-    : [first]
+  const calls = [first, await call(game, NO_FAULT, [first], plan.isReplay)]
+  return plan.isReplay ? [...calls, await call(game, NO_FAULT, calls, false)] : calls
 }
 
 /** Replaces the parts of a plan that don't apply to this driver. */
@@ -73,31 +80,31 @@ function adaptToDriver(plan: Plan, driver: Driver): Plan {
   if (trouble.kind === 'throttling' && trouble.call === 'write' && !ordersRetriedWrites(driver)) {
     trouble = { ...trouble, callerContinues: 'after the call' }
   }
-  return { ...plan, role, steps, trouble }
+  const maxAttempts = driver.name === '/data-api' && role === 'service' ? plan.maxAttempts : undefined
+  return { ...plan, role, steps, trouble, maxAttempts, isReplay: plan.isReplay && role === 'consumer' }
 }
 
-async function call(game: Game, trouble: PlannedFault, earlier: Call | undefined): Promise<Call> {
+async function call(game: Game, trouble: PlannedFault, earlier: readonly Call[], isReplay: boolean): Promise<Call> {
   const { database, driver, plan, id } = game
   const lockWait = trouble.kind === 'client timeout' ? new LockWait(database, trouble, id) : undefined
   await lockWait?.hold()
 
-  const state: CallState = { lockWait, areOutsideEventsTaken: false }
+  const state: CallState = { lockWait, isReplay }
   const attempts: Attempt[] = []
-  let running: Promise<void> | undefined
-  const work = (tx: unknown): Promise<void> => {
-    const number = (earlier?.attempts.length ?? 0) + attempts.length + 1
-    const attempt = new Attempt(game, state, tx, number, attempts.length === 0 ? trouble : { kind: 'none' })
+  let running: Promise<unknown> | undefined
+  const work = (tx: unknown): Promise<unknown> => {
+    const number = earlier.flatMap((delivery) => delivery.attempts).length + attempts.length + 1
+    const attempt = new Attempt(game, state, tx, number, attempts.length === 0 ? trouble : NO_FAULT)
     attempts.push(attempt)
     return (running = attempt.run())
   }
 
   let error: unknown
-  let isSkippedAsDuplicate = false
   try {
     if (plan.role === 'service') {
-      await driver.transaction(work)
+      await driver.transaction(work, plan.maxAttempts === undefined ? undefined : { maxAttempts: plan.maxAttempts })
     } else {
-      isSkippedAsDuplicate = !(await driver.inbox.handle(`message/${id}`, work, buildHandleOptions(trouble))).handled
+      await driver.deliver(buildMessage(id, isReplay), work, buildHandleOptions(trouble))
     }
   } catch (caughtError) {
     error = caughtError
@@ -109,7 +116,12 @@ async function call(game: Game, trouble: PlannedFault, earlier: Call | undefined
   await waitAtMost(MAX_LATE_CALL_MS, Promise.all(attempts.flatMap(({ overlappingCalls }) => overlappingCalls)))
   driver.stopLosing()
 
-  const nextTransactions = trouble.kind === 'client timeout' ? await runNextTransactions(game, trouble.nextRole) : []
+  const hasFailedWrite = attempts.some(({ writes }) => writes.failedMarks.size > 0)
+  const mayAffectPool = trouble.kind === 'client timeout' || (hasFailedWrite && earlier.length === 0)
+  const nextRole = trouble.kind === 'client timeout' ? trouble.nextRole : 'service'
+  const nextTransactions = mayAffectPool ? await runNextTransactions(game, nextRole) : []
+
+  const isSkippedAsDuplicate = error === undefined && attempts.length === 0
   const stored = await database.storedBy(id)
   return { ...game, trouble, attempts, error, isSkippedAsDuplicate, stored, earlier, lockWait, nextTransactions }
 }
@@ -147,6 +159,11 @@ async function waitAtMost(ms: number, promise: Promise<unknown>): Promise<void> 
   const timer = new AbortController()
   await Promise.race([promise, sleep(ms, undefined, { signal: timer.signal })])
   timer.abort()
+}
+
+function buildMessage(planId: number, isReplay: boolean): ReceivedEvent {
+  const event = { specversion: '1.0', id: `message/${planId}`, type: 'Planned', data: {} } as ReceivedEvent
+  return isReplay ? { ...event, replayid: 'repair' } : event
 }
 
 function buildHandleOptions(trouble: PlannedFault): HandleOptions {

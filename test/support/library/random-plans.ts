@@ -28,7 +28,6 @@ const comment = weighted<SqlComment | undefined>(
       position: constantFrom('before', 'after', 'after the first word', 'between all words'),
       marker: constantFrom('/*', '--', '#'),
       text: misleadingText,
-      hasTraceId: fc.boolean(),
     }),
   ],
 )
@@ -42,13 +41,22 @@ const statement = record({
 const writeFields = {
   kind: constant('write'),
   events: constantFrom(1, 1, 2),
-  key: constantFrom('none', 'none', 'new', 'existing'),
+  key: constantFrom('none', 'none', 'none', 'none', 'new', 'new', 'existing'),
+  skipsDuplicates: constant(true),
   isOrdered: fc.boolean(),
 }
 const write = record(writeFields)
-const defect = constantFrom('invalid field', 'oversized event', 'oversized request', 'oversized after encoding')
-const defectiveWrite = record({ ...writeFields, defect })
-const anyWrite = weighted<WriteStep>([20, write], [1, defectiveWrite])
+const defect = constantFrom('oversized event', 'oversized request', 'oversized after encoding')
+/** The handler of a replay skips duplicates by default, so these don't all fail there. */
+const failingWrite = weighted<WriteStep>(
+  [
+    4,
+    record({ ...writeFields, key: constantFrom('existing', 'existing', 'repeated'), skipsDuplicates: constant(false) }),
+  ],
+  [3, record({ ...writeFields, defect: constant('invalid field') })],
+  [2, record({ ...writeFields, defect })],
+)
+const anyWrite = weighted<WriteStep>([15, write], [1, failingWrite])
 
 function arbitrarySteps(depth: number, maxLength: number): fc.Arbitrary<Step[]> {
   if (depth === 0) {
@@ -68,6 +76,7 @@ function arbitrarySavepoint(steps: fc.Arbitrary<Step[]>): fc.Arbitrary<Step> {
 }
 
 const noFault = constant<PlannedFault>({ kind: 'none' })
+const callerThrows = record({ kind: constant('caller throws'), returnsError: fc.boolean() })
 const transientFault = weighted<PlannedFault>(
   [5, record({ kind: constant('deadlock'), at, by })],
   [2, record({ kind: constant('lost call'), at, loss })],
@@ -75,7 +84,7 @@ const transientFault = weighted<PlannedFault>(
 )
 const trouble = weighted<PlannedFault>(
   [1, noFault],
-  [1, constant({ kind: 'caller throws' })],
+  [2, callerThrows],
   [2, record({ kind: constantFrom('duplicate key', 'locked row'), at, by })],
   [12, transientFault],
   [1, record({ kind: constant('deadline'), at, ms: fc.integer({ min: 2, max: 80 }), stalls: fc.boolean() })],
@@ -90,6 +99,8 @@ const planFields = {
   usesSecondClient: fc.boolean(),
   comment,
   text,
+  maxAttempts: constantFrom(undefined, 3),
+  isReplay: constantFrom(false, false, true),
 }
 
 /** Only a consumer has a deadline. */
@@ -105,7 +116,7 @@ export const plans: fc.Arbitrary<Plan> = record(planFields).map(resolveRole)
 
 const INSERT: Step = { kind: 'statement', by: 'driver', verb: 'INSERT' }
 const control = (action: ControlAction): Step => ({ kind: 'control', action })
-const earlyEnd = constantFrom(
+const controlSteps = constantFrom(
   [control('COMMIT')],
   [control('tx.commit()')],
   [control('ROLLBACK')],
@@ -113,35 +124,46 @@ const earlyEnd = constantFrom(
   [control('DDL')],
   [control('BEGIN'), INSERT, control('COMMIT')],
   [control('BEGIN'), INSERT, control('ROLLBACK')],
+  [control('COMMIT'), control('BEGIN')],
+  [control('ROLLBACK'), control('BEGIN')],
+  [control('COMMIT AND CHAIN')],
+  [control('ROLLBACK AND CHAIN')],
 )
 const plainSteps = fc.array(weighted<Step>([1, statement], [1, write]), { maxLength: 2 })
 
-/** Plans whose caller changes a row and later ends the transaction. The library can't see a second client do that. */
-export const earlyEndPlans: fc.Arbitrary<Plan> = fc
-  .tuple(plans, plainSteps, earlyEnd, plainSteps)
-  .filter(([plan]) => plan.trouble.kind !== 'deadline')
-  .map(([plan, before, end, after]) => withoutSecondClient({ ...plan, steps: [INSERT, ...before, ...end, ...after] }))
+/** Plans whose caller tries to end the transaction halfway. The library can't see a second client do that. */
+export const controlPlans: fc.Arbitrary<Plan> = record({
+  ...planFields,
+  steps: fc.tuple(plainSteps, controlSteps, plainSteps).map((groups) => [INSERT, ...groups.flat()]),
+  trouble: weighted<PlannedFault>([1, noFault], [1, callerThrows], [1, trouble]).filter(
+    ({ kind }) => kind !== 'deadline',
+  ),
+}).map(withoutSecondClient)
 
-const restart = constantFrom(
-  [control('ROLLBACK'), control('BEGIN')],
-  [control('ROLLBACK AND CHAIN')],
-  [control('COMMIT'), control('BEGIN')],
-  [control('COMMIT AND CHAIN')],
-)
-const mixedSteps = fc
-  .array(weighted<readonly Step[]>([4, plainSteps], [2, earlyEnd], [1, restart]), { maxLength: 2 })
-  .map((groups) => groups.flat())
+const riskyWrite = weighted<WriteStep>([1, write], [1, failingWrite])
+const savepointOrStatement = weighted<Step>([1, statement], [1, arbitrarySavepoint(plainSteps)])
+const failingSteps = fc
+  .tuple(plainSteps, failingWrite, fc.array(savepointOrStatement, { maxLength: 1 }))
+  .map(([before, step, after]): Step[] => [...before, step, ...after])
+const failingSavepoint = arbitrarySavepoint(failingSteps)
 
-/** Plans whose caller restarts the transaction. The steps around the restart may or may not commit some work. */
-export const restartPlans: fc.Arbitrary<Plan> = fc
-  .tuple(earlyEndPlans, mixedSteps, restart, mixedSteps)
-  .map(([plan, before, restartSteps, after]) => ({
-    ...plan,
-    steps: [...before, ...restartSteps, ...after, INSERT],
-    hasRestart: true,
-  }))
+/** Plans whose caller continues after a failed write. Only a savepoint from before the write can undo the failure. */
+export const failedWritePlans: fc.Arbitrary<Plan> = record({
+  ...planFields,
+  steps: fc
+    .tuple(
+      fc.array(savepointOrStatement, { maxLength: 1 }),
+      weighted<Step[]>(
+        [3, failingSteps],
+        [3, fc.tuple(failingSavepoint)],
+        [1, fc.tuple(failingWrite, failingSavepoint)],
+      ),
+      plainSteps,
+    )
+    .map((groups) => [INSERT, ...groups.flat()]),
+  trouble: weighted([4, noFault], [1, trouble]),
+}).map(resolveRole)
 
-const riskyWrite = weighted<WriteStep>([1, write], [1, defectiveWrite])
 const unawaitedWrite = fc
   .tuple(riskyWrite, constantFrom('ignored', 'caught', 'caught', 'awaited later'))
   .map(([step, handling]) => ({ ...step, handling }))
@@ -166,24 +188,6 @@ export const overlappingPlans: fc.Arbitrary<Plan> = record({
 })
   .map(resolveRole)
   .map(withoutSecondClient)
-
-const query = record({
-  kind: constant('statement'),
-  by,
-  verb: constantFrom('SELECT generated ID', 'SELECT generated ID', 'SELECT', 'SELECT random'),
-})
-const statements = (minLength: number) =>
-  fc.array(weighted<Step>([2, statement], [1, query]), { minLength, maxLength: minLength + 2 })
-
-/** Plans that save an aggregate, remove its events, write them and then usually run again. */
-export const outsideEventPlans: fc.Arbitrary<Plan> = record({
-  ...planFields,
-  steps: fc
-    .tuple(statements(1), record({ ...writeFields, key: constantFrom('none', 'new') }), statements(0))
-    .map(([before, step, after]) => [...before, step, ...after]),
-  trouble: transientFault,
-  hasOutsideEvents: constant(true),
-}).map(withoutSecondClient)
 
 const timeoutFields = {
   kind: constant('client timeout'),

@@ -21,18 +21,15 @@ export function buildStatement(
     'INSERT RETURNING': `INSERT INTO marks VALUES ${values}${isMysql ? '' : " RETURNING nextval('tickets') AS ticket"}`,
     CALL: `CALL add_mark${values}`,
     SET: isMysql ? `SET @tenant = ${literal}` : `SET LOCAL app.tenant = ${literal}`,
-    SELECT: `SELECT id, ${literal} AS note FROM locks WHERE id = 4`,
-    'SELECT generated ID': `SELECT ${isMysql ? 'LAST_INSERT_ID(UUID_SHORT() % 1000000000)' : "nextval('tickets')"} AS id`,
-    'SELECT random': `SELECT ${isMysql ? 'UUID()' : 'random()'} AS value`,
   }[verb]
 }
 
-export function addComment(sql: string, comment: SqlComment | undefined, engine: EngineName, traceId: number): string {
+export function addComment(sql: string, comment: SqlComment | undefined, engine: EngineName): string {
   if (comment === undefined) {
     return sql
   }
 
-  const text = comment.hasTraceId ? `${comment.text},traceparent='00-${traceId}-01'` : comment.text
+  const { text } = comment
   const lineMarker = engine === 'mysql' ? comment.marker : '--'
   const formatted = comment.marker === '/*' ? `/* ${text} */` : `${lineMarker} ${text}\n`
 

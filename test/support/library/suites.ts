@@ -8,11 +8,10 @@ import { createInstalledDrivers } from './installed-drivers.js'
 import { canGiveUpOnCall, canOverlapCalls } from './limits.js'
 import type { Plan } from './plans.js'
 import {
-  earlyEndPlans,
-  outsideEventPlans,
+  controlPlans,
+  failedWritePlans,
   overlappingPlans,
   plans,
-  restartPlans,
   throttledPlans,
   timeoutPlans,
 } from './random-plans.js'
@@ -37,47 +36,34 @@ interface Family {
   readonly share: number
 }
 
-export const familyNames = [
-  'ordinary',
-  'overlapping',
-  'timeout',
-  'early end',
-  'restart',
-  'outside events',
-  'throttled',
-] as const
+export const familyNames = ['ordinary', 'failed write', 'overlapping', 'timeout', 'control', 'throttled'] as const
 export type FamilyName = (typeof familyNames)[number]
 
 function findFamily(name: FamilyName, driver: Driver): Family | undefined {
-  const isDataApi = driver.name === '/data-api'
   switch (name) {
     case 'ordinary':
       return { plans, share: 1 }
+    case 'failed write':
+      return { plans: failedWritePlans, share: 0.5 }
     case 'overlapping':
       return canOverlapCalls(driver) ? { plans: overlappingPlans, share: 0.4 } : undefined
     case 'timeout':
       return canGiveUpOnCall(driver) ? { plans: timeoutPlans, share: driver.usesPg ? 1 : 0.1 } : undefined
-    case 'early end':
-      // A joined transaction always belongs to the caller.
-      return driver.name === 'joinTransaction' ? undefined : { plans: selectEarlyEndPlans(driver), share: 0.25 }
-    // No other driver runs a callback again.
-    case 'restart':
-      return isDataApi ? { plans: restartPlans, share: 1 } : undefined
-    case 'outside events':
-      return isDataApi ? { plans: outsideEventPlans, share: 0.3 } : undefined
+    case 'control':
+      return { plans: selectControlPlans(driver), share: 0.4 }
     case 'throttled':
       return driver.throttler === undefined ? undefined : { plans: throttledPlans, share: 1.5 }
   }
 }
 
-function selectEarlyEndPlans(driver: Driver): fc.Arbitrary<Plan> {
-  if (driver.name === '/data-api') {
-    return earlyEndPlans
+function selectControlPlans(driver: Driver): fc.Arbitrary<Plan> {
+  if (driver.entry === 'data-api') {
+    return controlPlans
   }
 
   const sendsBegin = ({ steps }: Plan) => steps.some((step) => step.kind === 'control' && step.action === 'BEGIN')
   // With other libraries, we only own the inbox's transaction, and we can't stop a COMMIT after an ignored error.
-  return earlyEndPlans
+  return controlPlans
     .filter((plan) => driver.rejectsControlSql !== true || !sendsBegin(plan))
     .map((plan) => ({ ...plan, role: 'consumer', catchesErrors: false }))
 }

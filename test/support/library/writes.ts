@@ -1,9 +1,8 @@
-// Calls the writer for an attempt, and tracks which events the caller expects a commit to store.
-import { setImmediate as nextTurn } from 'node:timers/promises'
+// Calls the writer for an attempt. A commit must store the events of every call, even if the call failed.
 import type { NewEvent } from '../../../src/client/writer/new-event.js'
-import type { Attempt, CallState, Game } from './attempt.js'
+import type { WriteOptions } from '../../../src/client/writer/duplicates.js'
+import type { Attempt, Game } from './attempt.js'
 import { EXISTING_KEY } from './database.js'
-import { canFailAfterStoring, mayCommitWithout } from './limits.js'
 import type { WriteStep } from './plans.js'
 
 export interface Write {
@@ -14,58 +13,44 @@ export interface Write {
 }
 
 export class Writes {
-  /** The errors with which the writer rejected defective writes. */
+  /** The errors with which the writer rejected the writes that it must reject. */
   readonly rejections = new Set<unknown>()
-  /** Whether the writer accepted a defective write. */
+  /** The marks of those writes. */
+  readonly rejectedMarks = new Set<string>()
+  /** The marks of all writes that failed. */
+  readonly failedMarks = new Set<string>()
+  /** Whether the writer accepted a write that it must reject. */
   hasAcceptedDefect = false
-  /** Whether an earlier attempt left this one without its events. */
-  hasLostEvents = false
-  /** Whether the caller ignored an error and then removed the events from the object outside the callback. */
-  hasTakenEventsAfterError = false
 
   readonly #pending = new Set<Write>()
-  readonly #awaitedLater: { readonly write: Write; readonly result: Promise<unknown> }[] = []
+  readonly #awaitedLater: Promise<unknown>[] = []
 
   constructor(
     private readonly game: Game,
-    private readonly state: CallState,
     private readonly attempt: Attempt,
   ) {}
 
   async run(write: Write): Promise<void> {
-    try {
-      await this.#callWriter(write).result
-    } catch (error) {
-      this.#forget(write)
-      throw error
-    }
+    await this.#callWriter(write).result
   }
 
   /** Starts a write that the caller doesn't await immediately. */
   start(write: Write): void {
-    const { attempt } = this
-    const { handling } = write.step
-    const isBehindAnotherWrite = this.#pending.size > 0
     const { result, failure } = this.#callWriter(write)
     this.#pending.add(write)
 
     const recorded = failure.then((error) => {
       this.#pending.delete(write)
-      const isHandledRejection = this.rejections.has(error) && handling !== 'ignored' && !attempt.hasReturned
-      if (error !== undefined && !isHandledRejection) {
-        attempt.errors.push(error)
+      if (error !== undefined) {
+        this.attempt.noteError(error)
       }
     })
-    attempt.overlappingCalls.push(recorded)
+    this.attempt.overlappingCalls.push(recorded)
 
-    if (handling === 'caught') {
-      result.catch(() => {
-        if (!attempt.hasReturned || mayCommitWithout(write.step, { isBehindAnotherWrite })) {
-          this.#forget(write)
-        }
-      })
-    } else if (handling === 'awaited later') {
-      this.#awaitedLater.push({ write, result })
+    if (write.step.handling === 'caught') {
+      result.catch(() => undefined)
+    } else if (write.step.handling === 'awaited later') {
+      this.#awaitedLater.push(result)
     }
   }
 
@@ -76,55 +61,42 @@ export class Writes {
 
   /** Awaits the writes that the caller awaits at the end of its function. */
   async awaitEarlier(onError: (error: unknown) => void): Promise<void> {
-    for (const { write, result } of this.#awaitedLater) {
-      await result.catch((error: unknown) => {
-        if (canFailAfterStoring(this.game, write.step)) {
-          throw error
-        }
-        this.#forget(write)
-        onError(error)
-      })
-    }
-
-    // Any other write that fails without a database call must clearly do so before the function returns.
-    if (this.attempt.overlappingCalls.length > 0) {
-      await nextTurn()
+    for (const result of this.#awaitedLater) {
+      await result.catch(onError)
     }
   }
 
   /** `failure` resolves to the write's error, if any. */
   #callWriter(write: Write) {
     const { step, tx, marks } = write
-    const result = this.game.driver.outbox.write(tx, this.#takeEvents(write))
-    this.attempt.kept.push(...marks.slice(step.key === 'existing' ? 1 : 0))
+    const { attempt, game } = this
+    const skipsDuplicates = step.skipsDuplicates || attempt.isReplay
+    // A replay's default doesn't reach the objects of nested transactions.
+    const hasOption = step.skipsDuplicates || (attempt.isReplay && tx !== attempt.outerTx)
+    const options: WriteOptions = hasOption ? { onDuplicate: 'skip' } : {}
+    const mustFail = step.defect !== undefined || (['existing', 'repeated'].includes(step.key) && !skipsDuplicates)
+
+    const result = game.driver.outbox.write(tx, buildEvents(write, game), options)
+    attempt.kept.push(...marks.slice(step.key === 'existing' && !mustFail ? 1 : 0))
+    if (mustFail) {
+      marks.forEach((mark) => this.rejectedMarks.add(mark))
+    }
 
     // Avoid the result's own `then` because the library treats a call to it as an `await`.
     const failure = Promise.prototype.then.call(
       result,
       () => {
-        this.hasAcceptedDefect ||= step.defect !== undefined
+        this.hasAcceptedDefect ||= mustFail
       },
       (error: Error) => {
-        if (step.defect !== undefined && error.name === 'InvalidEventError') {
+        marks.forEach((mark) => this.failedMarks.add(mark))
+        if (mustFail && ['InvalidEventError', 'DuplicateEventError'].includes(error.name)) {
           this.rejections.add(error)
         }
         return error
       },
     )
     return { result, failure }
-  }
-
-  #takeEvents(write: Write): NewEvent[] {
-    if (this.game.plan.hasOutsideEvents === true) {
-      this.hasLostEvents = this.state.areOutsideEventsTaken
-      this.hasTakenEventsAfterError = !this.hasLostEvents && this.attempt.errors.length > 0
-      this.state.areOutsideEventsTaken = true
-    }
-    return this.hasLostEvents ? [] : buildEvents(write, this.game)
-  }
-
-  #forget({ marks }: Write): void {
-    this.attempt.kept = this.attempt.kept.filter((mark) => !marks.includes(mark))
   }
 }
 
@@ -141,7 +113,8 @@ const defectiveEvents: Readonly<Record<NonNullable<WriteStep['defect']>, () => N
 }
 
 function buildEvents({ step: { key, isOrdered, defect }, marks }: Write, { id, plan }: Game): NewEvent[] {
-  const idempotencyKey = { none: undefined, new: `${id}/${marks[0]}`, existing: EXISTING_KEY }[key]
+  const newKey = `${id}/${marks[0]}`
+  const idempotencyKey = { none: undefined, new: newKey, existing: EXISTING_KEY, repeated: newKey }[key]
   const common = {
     aggregateId: String(id),
     payload: { text: plan.text },
@@ -149,5 +122,8 @@ function buildEvents({ step: { key, isOrdered, defect }, marks }: Write, { id, p
   }
 
   const events = marks.map((eventType, index) => ({ ...common, eventType, ...(index === 0 && { idempotencyKey }) }))
+  if (key === 'repeated') {
+    events.push({ ...common, eventType: 'Repeated', idempotencyKey })
+  }
   return defect === undefined ? events : [...events, ...defectiveEvents[defect]()]
 }
