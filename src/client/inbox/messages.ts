@@ -88,7 +88,7 @@ export function fromAmqp(message: AmqpMessage): ReceivedEvent {
  * @param headers The request headers, as a plain object or a `Headers` instance.
  * @throws InvalidEventError if the request doesn't contain an event.
  * @example
- * new Webhook(secret).verify(body, headers)
+ * new Webhook(secret).verify(body, headers, { jsonParse: false })
  * await handle(fromVerifiedWebhook(body, headers))
  */
 export function fromVerifiedWebhook(body: string | Uint8Array, headers: object): ReceivedEvent {

@@ -1,4 +1,6 @@
-// The SQS calls behind `sqsHandler`'s `sqs` option. The caller supplies the client so that we don't import the SDK.
+// The SQS calls behind `sqsHandler`'s `sqs` option.
+import { ConfigurationError } from '../../core/model/errors.js'
+import { explainMissingPackage } from '../../core/model/optional-package.js'
 import { toFields } from './message-content.js'
 import type { RetryPolicy } from './sqs-retry-delay.js'
 
@@ -15,9 +17,43 @@ export interface Queue extends RetryPolicy {
   readonly url: string
 }
 
-/** `SQSClient` has only `send`. Version 2 of the SDK has only the other methods, and they take callbacks. */
-export function isSqsClient(value: unknown): value is SqsClient {
-  return ['send', 'getQueueUrl'].every((method) => typeof toFields(value)[method] === 'function')
+/** Accepts an `SQS` instance or an `SQSClient`, which has only `send`. Version 2 of the SDK doesn't have `send`. */
+export function toSqsClient(value: unknown): SqsClient {
+  const { send, getQueueUrl, config } = toFields(value)
+  if (typeof send === 'function' && typeof getQueueUrl === 'function') {
+    return value as SqsClient
+  }
+  if (typeof send !== 'function' || toFields(config)['serviceId'] !== 'SQS') {
+    throw new ConfigurationError('sqs', 'sqs must be an SQSClient or SQS instance from @aws-sdk/client-sqs')
+  }
+
+  const client = value as { send: Call<never> }
+  const createCall = (name: keyof SqsClient): Call<never> => {
+    return async (input, options) => {
+      const commands = await loadCommands()
+      return client.send(new commands[name](input as never), options)
+    }
+  }
+  return {
+    getQueueUrl: createCall('getQueueUrl'),
+    getQueueAttributes: createCall('getQueueAttributes'),
+    changeMessageVisibilityBatch: createCall('changeMessageVisibilityBatch'),
+  }
+}
+
+/** Loads the SDK on first use so that other consumers don't need it. The `try` block lets bundlers omit it. */
+async function loadCommands(): Promise<Record<keyof SqsClient, new (input: never) => object>> {
+  try {
+    const { GetQueueUrlCommand, GetQueueAttributesCommand, ChangeMessageVisibilityBatchCommand } =
+      await import('@aws-sdk/client-sqs')
+    return {
+      getQueueUrl: GetQueueUrlCommand,
+      getQueueAttributes: GetQueueAttributesCommand,
+      changeMessageVisibilityBatch: ChangeMessageVisibilityBatchCommand,
+    }
+  } catch (error) {
+    return explainMissingPackage("sqsHandler's sqs option", '@aws-sdk/client-sqs')(error)
+  }
 }
 
 export async function lookUpQueue(sqs: SqsClient, arn: string, abortSignal: AbortSignal): Promise<Queue> {

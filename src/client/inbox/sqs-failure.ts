@@ -1,6 +1,6 @@
 // Describes a failed message for `onFailure` and the default logger.
 import type { ReceivedEvent } from '../../core/model/received-event.js'
-import { LOGS_WHOLE_ERRORS, formatErrorWithoutValues } from './failure-text.js'
+import { formatErrorWithoutValues, isLocalContext } from './failure-text.js'
 import { toFields } from './message-content.js'
 import { fromSqs, getAttempt, type SqsRecord } from './sqs-record.js'
 
@@ -63,7 +63,7 @@ export function buildFailedAttempt(record: SqsRecord, event: ReceivedEvent | und
 export function logFailure(error: unknown, message: FailedAttempt, context: unknown): void {
   const summary = formatSummary(message, 'handled')
 
-  const isLocal = Object.hasOwn(toFields(context), LOGS_WHOLE_ERRORS)
+  const isLocal = isLocalContext(context)
   // With a second argument, the console treats the first as a format string.
   const parts = isLocal ? [summary.replaceAll('%', '%%'), error] : [`${summary} ${formatErrorWithoutValues(error)}`]
   // oxlint-disable-next-line no-console -- the default logger writes to the Lambda log

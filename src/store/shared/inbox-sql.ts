@@ -17,7 +17,7 @@ function getKeyColumns(record: InboxRecord): Columns {
 }
 
 export function insertColumns(record: InboxRecord): Columns {
-  return { ...getKeyColumns(record), ...(record.queueArn !== undefined && { queue_arn: record.queueArn }) }
+  return { ...getKeyColumns(record), ...(record.writer !== undefined && { queue_arn: record.writer }) }
 }
 
 /** Returns `(a, b) VALUES (:a, :b)`. */
