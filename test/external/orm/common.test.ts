@@ -27,12 +27,12 @@ function describePrisma({ engine, title, asRoot, connection, driverOptions }: En
           adapter: new PrismaMariaDb({ ...connection, ...driverOptions }),
         }) as unknown as PrismaClient)
   afterAll(() => prisma.$disconnect())
-  const inbox = onPrisma.createInbox({ database: prisma })
+  const inbox = onPrisma.createInbox({ consumer: 'stock', database: prisma })
   expectTypeOf(inbox).toEqualTypeOf<onPrisma.PrunableInbox<Prisma.TransactionClient>>()
 
   const createDriver = (database: PrismaClient): DriverUnderTest<Prisma.TransactionClient> => ({
     createOutbox: onPrisma.createOutbox,
-    createInbox: (options) => onPrisma.createInbox({ database, ...options }),
+    createInbox: (options) => onPrisma.createInbox({ consumer: 'stock', database, ...options }),
     transaction: (work) => database.$transaction(work),
     run: (tx, sql) => tx.$executeRawUnsafe(sql),
     nonTransactions: [database],
@@ -80,7 +80,9 @@ function describePrisma({ engine, title, asRoot, connection, driverOptions }: En
 
 function describePrisma8({ asRoot, connection }: Engine): void {
   const db = connectPrisma8(connection, 10)
-  expectTypeOf(onPrisma.createInbox({ database: db })).toEqualTypeOf<onPrisma.PrunableInbox<Prisma8Transaction>>()
+  expectTypeOf(onPrisma.createInbox({ consumer: 'stock', database: db })).toEqualTypeOf<
+    onPrisma.PrunableInbox<Prisma8Transaction>
+  >()
   const outbox = onPrisma.createOutbox()
   // @ts-expect-error The client isn't a transaction.
   expectTypeOf(() => outbox.write(db, [])).toBeFunction()
@@ -88,7 +90,7 @@ function describePrisma8({ asRoot, connection }: Engine): void {
   // The contract fails if the rows of a plan without declared columns no longer arrive.
   describeDriver<Prisma8Transaction>('Prisma 8', asRoot, {
     createOutbox: onPrisma.createOutbox,
-    createInbox: (options) => onPrisma.createInbox({ database: db, ...options }),
+    createInbox: (options) => onPrisma.createInbox({ consumer: 'stock', database: db, ...options }),
     transaction: (work) => db.transaction(work),
     run: runInPrisma8,
     nonTransactions: [db, db.orm],
@@ -141,7 +143,7 @@ async function describeTypeorm({
 
   const createDriver = (database: DataSource): DriverUnderTest<EntityManager> => ({
     createOutbox: onSql.createOutbox,
-    createInbox: (options) => onSql.createInbox({ database, ...options }),
+    createInbox: (options) => onSql.createInbox({ consumer: 'stock', database, ...options }),
     transaction: (work) => database.transaction(work),
     run: (manager, sql) => manager.query(sql),
     nonTransactions: [
@@ -154,7 +156,7 @@ async function describeTypeorm({
   })
 
   const typeorm = await connect()
-  const inbox = onSql.createInbox({ database: typeorm })
+  const inbox = onSql.createInbox({ consumer: 'stock', database: typeorm })
   expectTypeOf(inbox).toEqualTypeOf<onSql.PrunableInbox<EntityManager>>()
 
   // TypeORM itself cannot start with the options that change the names or the text of its own results.
@@ -186,16 +188,18 @@ async function describeTypeorm({
       await asRoot.query('DELETE FROM orders')
       let bystander: Promise<unknown> | undefined
 
-      const result = onSql.createInbox({ database: withOneConnection }).handle('nested', async (manager) => {
-        await new Promise<void>((resolve) => {
-          void manager.transaction(async (nested) => {
-            await nested.query('INSERT INTO orders (id) VALUES (1)')
-            bystander = withOneConnection.transaction((other) => other.query('INSERT INTO orders (id) VALUES (2)'))
-            await new Promise(() => setTimeout(resolve, 50))
+      const result = onSql
+        .createInbox({ consumer: 'stock', database: withOneConnection })
+        .handle('nested', async (manager) => {
+          await new Promise<void>((resolve) => {
+            void manager.transaction(async (nested) => {
+              await nested.query('INSERT INTO orders (id) VALUES (1)')
+              bystander = withOneConnection.transaction((other) => other.query('INSERT INTO orders (id) VALUES (2)'))
+              await new Promise(() => setTimeout(resolve, 50))
+            })
           })
+          await end()
         })
-        await end()
-      })
 
       await expect(result).rejects.toThrow(message)
       await bystander

@@ -19,7 +19,7 @@ import { PrismaClient } from './generated/shop/client.js'
 const GUIDE = fileURLToPath(new URL('../../../docs/guide/existing-app.md', import.meta.url))
 const [grants = ''] = blocksBelow(GUIDE, '## Add a migration', 'sql')
 const [writerCode = ''] = blocksBelow(GUIDE, '## Write events', 'ts')
-const [consumerCode = '', clientCode = ''] = blocksBelow(GUIDE, '## Consume events', 'ts')
+const [consumerCode = ''] = blocksBelow(GUIDE, '## Consume events', 'ts')
 const [mockTest = ''] = blocksBelow(GUIDE, '## Test with a mocked client', 'ts')
 
 const APP_TABLES = `
@@ -40,9 +40,8 @@ async function installOutbox(database: FreshDatabase): Promise<void> {
   await usingDatabase({ kind: 'direct', url: database.url('master') }, (master) => migrate(master, options))
 }
 
-async function connect(url: string, code = clientCode): Promise<PrismaClient> {
-  const process = { env: { DATABASE_URL: url } }
-  const prisma = (await runExample(code, { PrismaClient, PrismaPg, process })) as PrismaClient
+async function connect(url: string, options: object = {}): Promise<PrismaClient> {
+  const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }), ...options })
   onTestFinished(() => prisma.$disconnect())
   return prisma
 }
@@ -92,15 +91,11 @@ describe.each([
     expect(await consumer.query('SELECT FROM outbox.inbox_events')).toMatchObject({ rowCount: 0 })
   })
 
-  test("the log names the setting if a handler outlasts Prisma's timeout", async () => {
-    const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
-    onTestFinished(() => log.mockRestore())
-    const prisma = await connect(database.url('shop_stock'), clientCode.replace('35_000', '200'))
+  test("a handler can outlast Prisma's transaction timeout", async () => {
+    const prisma = await connect(database.url('shop_stock'), { transactionOptions: { timeout: 200 } })
     const handler = sqsHandler(createInbox({ consumer: 'slow', database: prisma }), { OrderPlaced: () => sleep(500) })
 
-    await handler(sqsEvent([{ eventType: 'OrderPlaced', payload: {} }]))
-
-    expect(log).toHaveBeenCalledWith(expect.stringMatching(/P2028 .*transactionOptions\.timeout/))
+    expect(await handler(sqsEvent([{ eventType: 'OrderPlaced', payload: {} }]))).toEqual({ batchItemFailures: [] })
   })
 })
 

@@ -6,7 +6,7 @@ import createKnex, { type Knex } from 'knex'
 import { CamelCasePlugin, Kysely } from 'kysely'
 import { DataApiDialect } from 'kysely-data-api'
 import { Sequelize, type Options, type Transaction } from 'sequelize'
-import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { afterAll, expect, expectTypeOf, test } from 'vitest'
 import { createInbox, createOutbox, type PrunableInbox } from '../../../src/client/drivers/sql.js'
 import { describeDriver, type DriverUnderTest } from '../../db/contracts/driver-contract.js'
 import { buildDriverVariants, kyselyDriver } from '../../db/contracts/driver-libraries.js'
@@ -35,20 +35,10 @@ function kyselyOnDataApi({ engine, api, connection }: Engine, options: object): 
   return new Kysely({ dialect: new DataApiDialect({ mode: engine, driver }) })
 }
 
-test('a Kysely inbox emits DataApiRetryWarning once if its Data API client has SDK retries enabled', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  const handleWith = (options: object) =>
-    kyselyDriver(kyselyOnDataApi(engines[0]!, options))
-      .createInbox()
-      .handle('e1', () => Promise.resolve())
+test('a Kysely inbox rejects a Data API client that has SDK retries enabled', async () => {
+  const inbox = kyselyDriver(kyselyOnDataApi(engines[0]!, {})).createInbox()
 
-  await handleWith({ maxAttempts: 1 })
-  expect(warn).not.toHaveBeenCalled()
-
-  await handleWith({})
-  await handleWith({})
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('{ maxAttempts: 1 }'), 'DataApiRetryWarning']])
+  await expect(inbox.handle('e1', () => Promise.resolve())).rejects.toThrow('{ maxAttempts: 1 }')
 })
 
 function describeKnex({ engine, title, asRoot, connection, driverOptions, rowOptions }: Engine): void {
@@ -61,14 +51,14 @@ function describeKnex({ engine, title, asRoot, connection, driverOptions, rowOpt
 
   const createDriver = (database: Knex): DriverUnderTest<Knex.Transaction> => ({
     createOutbox,
-    createInbox: (options) => createInbox({ database, ...options }),
+    createInbox: (options) => createInbox({ consumer: 'stock', database, ...options }),
     transaction: (work) => database.transaction(work),
     run: async (trx, sql) => (await trx.raw(sql)) as unknown,
     nonTransactions: [database, database('orders')],
   })
 
   const knex = connect()
-  const inbox = createInbox({ database: knex })
+  const inbox = createInbox({ consumer: 'stock', database: knex })
   expectTypeOf(inbox).toEqualTypeOf<PrunableInbox<Knex.Transaction>>()
 
   const rowsOnly = (result: { rows?: unknown; 0?: unknown }) => result.rows ?? result[0]
@@ -101,14 +91,14 @@ function describeSequelize({ engine, title, asRoot, connection, driverOptions, r
 
   const createDriver = (database: Sequelize): DriverUnderTest<Transaction> => ({
     createOutbox,
-    createInbox: (options) => createInbox({ database, ...options }),
+    createInbox: (options) => createInbox({ consumer: 'stock', database, ...options }),
     transaction: (work) => database.transaction(work),
     run: (transaction, sql) => database.query(sql, { transaction }),
     nonTransactions: [database, database.define('order', {})],
   })
 
   const sequelize = connect()
-  const inbox = createInbox({ database: sequelize })
+  const inbox = createInbox({ consumer: 'stock', database: sequelize })
   expectTypeOf(inbox).toEqualTypeOf<PrunableInbox<Transaction>>()
 
   // Sequelize parses all pg results as text.
@@ -161,7 +151,7 @@ async function describeMikroOrm({
 
   const createDriver = (database: EntityManager): DriverUnderTest<EntityManager> => ({
     createOutbox,
-    createInbox: (options) => createInbox({ database, ...options }),
+    createInbox: (options) => createInbox({ consumer: 'stock', database, ...options }),
     transaction: (work) => database.fork().transactional(work),
     run: (em, sql) => em.execute(sql),
     nonTransactions: [database, database.fork(), database.fork().getRepository(Order)],
@@ -169,7 +159,7 @@ async function describeMikroOrm({
   })
 
   const em = await connect()
-  const inbox = createInbox({ database: em })
+  const inbox = createInbox({ consumer: 'stock', database: em })
   expectTypeOf(inbox).toEqualTypeOf<PrunableInbox<EntityManager>>()
 
   const drivers: Record<string, DriverUnderTest<EntityManager>> = {}

@@ -8,7 +8,9 @@ interface Tables {
   readonly orders: { readonly id: number }
 }
 declare const database: Kysely<Tables>
-expectTypeOf(onKysely.createInbox({ database })).toEqualTypeOf<onKysely.PrunableInbox<Transaction<Tables>>>()
+expectTypeOf(onKysely.createInbox({ consumer: 'stock', database })).toEqualTypeOf<
+  onKysely.PrunableInbox<Transaction<Tables>>
+>()
 await database.transaction().execute((trx) => onKysely.createOutbox().write(trx, []))
 // @ts-expect-error -- a database isn't a transaction
 await onKysely.createOutbox().write(database, [])

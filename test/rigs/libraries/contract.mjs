@@ -94,11 +94,31 @@ async function keepWriting({ add }, tx) {
 const checks = {
   async write(t) {
     await t.begin((tx) => t.add(tx).then(() => t.write(tx)))
-    await t.begin((tx) => t.write(tx))
+    await t.begin((tx) => t.write(tx, { onDuplicate: 'skip' }))
     await expectError(
-      () => t.begin((tx) => t.add(tx).then(() => t.write(tx, { onDuplicate: 'throw' }))),
+      () => t.begin((tx) => t.add(tx).then(() => t.write(tx))),
       ({ code }) => code === 'DuplicateEvent',
     )
+    return { effects: 1, events: 1 }
+  },
+  async 'write-error-caught'(t) {
+    const error = await captureError(() => t.begin((tx) => t.add(tx).then(() => captureError(() => t.failWrite(tx)))))
+    // With Prisma, run.ts expects the gap's effect instead.
+    if (error === undefined && adapter !== 'prisma') {
+      throw new Error('the commit reported success')
+    }
+    return {}
+  },
+  async 'write-error-in-nested'(t) {
+    if (t.nest === undefined) {
+      return undefined
+    }
+
+    await t.begin(async (tx) => {
+      await captureError(() => t.nest(tx, (inner) => t.add(inner).then(() => t.failWrite(inner))))
+      await t.add(tx)
+      await t.write(tx)
+    })
     return { effects: 1, events: 1 }
   },
   async 'write-rolled-back'(t) {
@@ -131,11 +151,25 @@ const checks = {
     await handle()
     return { effects: 1, events: 1 }
   },
-  // This inbox reads the queue of a duplicate's record.
+  async 'half-commit'(t) {
+    const handler = async (tx) => {
+      await t.add(tx)
+      await t.run(tx, 'COMMIT')
+      throw failure
+    }
+
+    await captureError(() => t.inbox.handle(t.id, handler))
+    await expectError(
+      () => t.inbox.handle(t.id, t.add),
+      ({ code }) => code === 'PartlyHandled',
+    )
+    return { effects: 1 }
+  },
+  // This inbox reads who wrote a duplicate's record.
   async 'unnamed-inbox'(t) {
-    const inbox = t.createInbox({ database: t.database })
+    const inbox = t.createInbox({ consumer: 'owner', ownsUnnamedInbox: true, database: t.database })
     for (const _ of [1, 2]) {
-      await inbox.handle(t.id, t.add, { queueArn: 'stock' })
+      await inbox.handle(t.id, t.add)
     }
     await inbox.prune({ olderThanDays: 1 })
     return { effects: 1 }
@@ -190,8 +224,9 @@ async function runCheck(check, id) {
   const add = async (tx) => await run(tx, `INSERT INTO effects (id) VALUES ('${id}')`)
   const write = (tx, options) =>
     createOutbox().write(tx, [{ eventType: 'Tried', idempotencyKey: id, payload: { text: "? $1 ' ü" } }], options)
+  const failWrite = (tx) => createOutbox().write(tx, [{ eventType: '', payload: {} }])
 
-  const expected = await check({ id, database, begin, run, nest, createInbox, inbox, add, write })
+  const expected = await check({ id, database, begin, run, nest, createInbox, inbox, add, write, failWrite })
   // Both connections of the pool must be usable at the same time again.
   const both = inbox.handle(randomUUID(), () => inbox.handle(randomUUID(), () => Promise.resolve()))
   const error = await Promise.race([both.then(() => undefined), sleep(10_000, 'the pool has lost a connection')])
