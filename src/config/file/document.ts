@@ -31,11 +31,9 @@ const syntaxProblems: Partial<Record<ReturnType<typeof printParseErrorCode>, str
 /** A parsed JSON file that tracks property locations. Comments and trailing commas are allowed. */
 export class ConfigDocument {
   readonly value: unknown
-  /** Duplicate object keys. The last value wins, as with `JSON.parse`. */
-  readonly repeatedKeys: { readonly key: string; readonly offset: number }[] = []
   readonly #root: Node | undefined
 
-  /** @throws ConfigurationError with the line and column of the first syntax error. */
+  /** @throws ConfigurationError with the line and column of the first syntax error or repeated key. */
   constructor(
     private readonly file: string,
     private readonly source: FileText,
@@ -133,7 +131,8 @@ export class ConfigDocument {
     const entries = new Map<string | number, unknown>()
     for (const { key, value, offset } of listMembers(node)) {
       if (entries.has(key)) {
-        this.repeatedKeys.push({ key: String(key), offset })
+        const problem = `the key ${show(key)} is repeated. Merge the two values, or remove or rename one`
+        throw new ConfigurationError('config', `${this.locate(offset)}: ${problem}`)
       }
       entries.set(key, this.#toValue(value))
     }

@@ -6,8 +6,12 @@ import { z } from 'zod'
 import { parsePartialConfig, type PartialConfig, parseStackConfig } from '../../../src/config/file/parse.js'
 import { useConfigFile } from '../../../src/config/file/read.js'
 import { findLikelyMistakes } from '../../../src/config/likely-mistakes.js'
+import { routing } from '../../../src/config/routing.js'
+import type { Route } from '../../../src/core/model/route.js'
+import { readLocalConfig } from '../../../src/local/config/local-config.js'
 import { renderConfigSchema } from '../../../scripts/config-schema.js'
 import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
+import { routePairs } from '../../support/destinations/route-pairs.js'
 
 const folder = createSuiteFolder()
 const file = path.join(folder, 'outbox.json')
@@ -62,6 +66,8 @@ describe('loading a configuration file', () => {
       '{"destinations": {\n "a-b": {"type": "sqs"}}}',
       ':2:2: destinations.a-b needs queueArn',
     ],
+    ['a repeated key', '{ "routes": [],\n  "routes": [] }', ':2:3: the key "routes" is repeated'],
+    ['a repeated key in a list', '{"routes": [{"to": "a",\n "t\\u006f": "b"}]}', ':2:2: the key "to" is repeated'],
     ['a key named constructor', '{"source": {"constructor": null}}', ':1:2: source must be a string'],
     ['a huge key', `{"${'k'.repeat(500_000)}": 1}`, `:1:2: ${'k'.repeat(120)}... is not a valid property`],
     ['deep nesting', '['.repeat(100_000), ':1:33: the file is nested deeper than the limit of 32 levels'],
@@ -71,15 +77,8 @@ describe('loading a configuration file', () => {
     expect(() => read(contents)).toThrow(file + message)
   })
 
-  it('uses the last value of a repeated key, with a warning', () => {
-    expect(read('{ "relays": 1,\n  "relays": 2 }')).toEqual({
-      config: { relays: 2 },
-      warnings: [':2:3: warning: the key "relays" is repeated, and only its last value is used. Remove or rename one'],
-    })
-  })
-
-  it('warns about route patterns that are duplicated or end with whitespace', () => {
-    const routes = ['Order* ', 'Paid', 'Paid'].map((eventType) => ({ eventType, to: 'bus' }))
+  it('warns about a route pattern that ends with whitespace', () => {
+    const routes = [{ eventType: 'Order* ', to: 'bus' }]
 
     expect(read(JSON.stringify({ routes }, null, 2))).toEqual({
       config: { routes },
@@ -87,7 +86,6 @@ describe('loading a configuration file', () => {
         expect.stringContaining(
           ':4:7: warning: routes[0].eventType is "Order* ", which begins or ends with whitespace',
         ),
-        expect.stringContaining(':12:7: warning: routes[2].eventType is "Paid", which duplicates routes[1]'),
       ],
     })
   })
@@ -120,52 +118,47 @@ describe('loading a configuration file', () => {
   })
 
   it('prints only the first 20 warnings and a count of the rest', () => {
-    // The key is repeated 100 times after its first use, which leaves 100 - 20 warnings.
-    expect(read(`{${'"relays": 1,'.repeat(101)}}`).warnings.slice(20)).toEqual([': warning: and 80 more'])
+    const routes = Array.from({ length: 100 }, (_, index) => ({ eventType: ` ${index}`, to: 'bus' }))
+
+    expect(read(JSON.stringify({ routes })).warnings.slice(20)).toEqual([': warning: and 80 more'])
   })
 })
 
 describe('a route after a broader pattern', () => {
-  const findIds = (...routes: object[]) => findLikelyMistakes({ routes }).map(({ id }) => id)
+  const check = (routes: readonly Route[]) => () => routing(['bus', 'billing'], routes)
 
-  it('causes a warning with its location, the earlier route and the destinations that miss its events', () => {
+  it('is refused with its location, the earlier route and the destinations that miss its events', () => {
+    const destinations = { bus: { type: 'sqs', create: {} }, billing: { type: 'sqs', create: {} } }
     const routes = [
       { eventType: 'Order*', to: 'bus' },
       { eventType: 'OrderPaid', to: ['bus', 'billing'] },
     ]
+    writeFileSync(file, JSON.stringify({ routes, destinations }, null, 2))
 
-    expect(read(JSON.stringify({ routes }, null, 2)).warnings).toEqual([
-      ':8:7: warning: routes[1].eventType is "OrderPaid", which never applies because routes[0] ("Order*") matches first, ' +
-        `so it sends nothing to "billing". Move it before that route, and include that route's destinations if they still need these events`,
-    ])
+    expect(() => readLocalConfig(file)).toThrow(
+      `${file}:7:5: routes[1] never applies because routes[0] ("Order*") matches first, so it sends nothing to "billing". ` +
+        "Move it before that route, and include that route's destinations if they still need these events",
+    )
   })
 
-  it.each([
-    ['Order*', 'Order', ['unreachableRoute']],
-    ['Order*', 'OrderItem*', ['unreachableRoute']],
-    ['*.v?', 'order.*.v2', ['unreachableRoute']],
-    ['Order*', 'Order*', ['repeatedPattern']],
-    ['OrderPaid', 'Order*', []],
-    ['Order*', '*Paid', []],
-    ['Order?', 'Order*', []],
-    // Validation rejects this pair.
-    ['*', 'OrderPaid', []],
-    // A regular expression would never finish.
-    [`${'*a'.repeat(30)}b`, 'a'.repeat(100), []],
-  ])('%s before %s causes the warnings %j', (first, later, ids) => {
-    expect(findIds({ eventType: first, to: 'bus' }, { eventType: later, to: 'billing' })).toEqual(ids)
+  it.each(routePairs.filter(({ isRefused }) => isRefused))('is refused if it loses something: %j', ({ routes }) => {
+    expect(check(routes)).toThrow('routes[1] never applies because routes[0]')
   })
 
-  it.each([
-    [undefined, undefined, []],
-    [undefined, 'block', []],
-    ['skip', undefined, []],
-    [undefined, 'skip', ['unreachableRoute']],
-    ['skip', 'block', ['unreachableRoute']],
-  ])('without a new destination, onFailure %s before %s causes the warnings %j', (first, later, ids) => {
-    const broaderRoute = { eventType: 'Order*', to: ['bus', 'billing'], onFailure: first }
+  it.each(routePairs.filter(({ isRefused }) => !isRefused))(
+    'is accepted if it applies or is harmless: %j',
+    ({ routes }) => {
+      expect(check(routes)).not.toThrow()
+    },
+  )
 
-    expect(findIds(broaderRoute, { eventType: 'OrderPaid', to: 'bus', onFailure: later })).toEqual(ids)
+  it('is accepted if its pattern is a CDK token', () => {
+    const routes = [
+      { eventType: '*[*', to: 'bus' },
+      { eventType: '${Token[TOKEN.1]}', to: 'billing' },
+    ]
+
+    expect(check(routes)).not.toThrow()
   })
 })
 
