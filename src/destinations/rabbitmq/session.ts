@@ -1,6 +1,7 @@
 import type * as Amqp from 'amqplib'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
 import type { SecretReader } from '../shared/secret-reader.js'
+import { VERIFY_CERTIFICATE } from '../shared/tls-secret.js'
 import { withinTimeout } from '../shared/timeout.js'
 import { PublishChannel } from './channel.js'
 import type { Login } from './login.js'
@@ -81,6 +82,7 @@ export class Session {
       // Nagle's algorithm would add about 40 ms to each confirmation.
       noDelay: true,
       clientProperties: { connection_name: 'outbox-relay' },
+      ...VERIFY_CERTIFICATE,
       ...(login === undefined ? {} : { ...login.tls, credentials: toAmqpCredentials(amqp, login) }),
     }
 

@@ -2,6 +2,9 @@ import { createSecureContext } from 'node:tls'
 import { z } from 'zod'
 import { SecretError, type Warn } from './secret-reader.js'
 
+/** Without this option, `NODE_TLS_REJECT_UNAUTHORIZED=0` would disable the check of a server's certificate. */
+export const VERIFY_CERTIFICATE = { rejectUnauthorized: true } as const
+
 /** Treats empty values as unset because secret templates may leave unused properties blank. */
 const optionalString = z
   .preprocess((value) => (value === '' || value === null ? undefined : value), z.string().optional())

@@ -5,6 +5,7 @@ import tls from 'node:tls'
 import { unescape } from 'node:querystring'
 import { urlToHttpOptions } from 'node:url'
 import { describeFailure } from '../shared/classify.js'
+import { VERIFY_CERTIFICATE } from '../shared/tls-secret.js'
 import { sharedLookup } from './shared-lookup.js'
 
 /** The proxy did not open a tunnel, so nothing was sent to the endpoint. */
@@ -32,7 +33,7 @@ export function buildProxyRequestOptions(
   const credentials = Buffer.from(`${unescape(proxy.username)}:${unescape(proxy.password)}`).toString('base64')
   const authorization = proxy.username + proxy.password === '' ? {} : { 'proxy-authorization': `Basic ${credentials}` }
   const servername = /^[\d.]+$|:/.test(hostname ?? '') ? '' : (hostname ?? '')
-  return { hostname, port, servername, path, headers: { ...headers, ...authorization } }
+  return { hostname, port, servername, path, headers: { ...headers, ...authorization }, ...VERIFY_CERTIFICATE }
 }
 
 /** Connects to one HTTPS endpoint through a proxy using CONNECT. Tunnels are pooled like ordinary connections. */

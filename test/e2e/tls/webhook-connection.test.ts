@@ -2,9 +2,10 @@ import dns from 'node:dns'
 import http from 'node:http'
 import { connect as connectTcp, type LookupFunction, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
-import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { listenLocally } from '../../../scripts/support/ports.js'
 import { adviseOnError } from '../../../src/destinations/kinds.js'
+import { connect as connectRabbitmq } from '../../../src/destinations/rabbitmq/connect.js'
 import { connect } from '../../../src/destinations/webhook/connect.js'
 import { findProxy } from '../../../src/destinations/webhook/proxy-environment.js'
 import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
@@ -111,6 +112,43 @@ describe('webhook delivery through a proxy', () => {
 
     expect(await send(publisher)).toMatchObject(accepted)
     expect(proxy.requests).toEqual(['POST http://orders.test:8080/events?a=1 relay:pass'])
+  })
+})
+
+describe('with NODE_TLS_REJECT_UNAUTHORIZED=0, an untrusted certificate is rejected', () => {
+  beforeEach(() => void vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0'))
+
+  it.each([false, true])('from a webhook (through a proxy: %s)', async (useEnvProxy) => {
+    const endpoint = await startWebhookEndpoint(server)
+    const proxy = await startProxy(endpoint.port)
+    const url = useEnvProxy ? 'https://partner.test' : endpoint.url
+
+    expect(await send(openPublisher(connect, { type: 'webhook', url, useEnvProxy }))).toMatchObject([
+      { code: 'WebhookTlsFailed' },
+    ])
+    expect(proxy.requests).toHaveLength(useEnvProxy ? 1 : 0)
+    expect(endpoint.requests).toEqual([])
+  })
+
+  it.each(['https://partner.test', 'http://partner.test'])('from the proxy for %s', async (url) => {
+    const proxy = await startWebhookEndpoint(server)
+    vi.stubEnv('https_proxy', proxy.url)
+    vi.stubEnv('http_proxy', proxy.url)
+    vi.stubEnv('no_proxy', 'other.test')
+
+    const results = await send(openPublisher(connect, { type: 'webhook', url, useEnvProxy: true, allowHttp: true }))
+
+    expect(JSON.stringify(results)).toMatch(/UNABLE_TO_VERIFY_LEAF_SIGNATURE|WebhookTlsFailed/)
+    expect(proxy.requests).toEqual([])
+  })
+
+  it('from a RabbitMQ broker', async () => {
+    const { port } = await startWebhookEndpoint(server)
+    const broker = { type: 'rabbitmq', url: `amqps://127.0.0.1:${port}`, exchange: 'orders' } as const
+
+    expect(await send(openPublisher(connectRabbitmq, broker))).toMatchObject([
+      { code: 'RabbitMQTlsFailed', reason: expect.stringMatching(/verify/i) as string },
+    ])
   })
 })
 
