@@ -7,6 +7,9 @@ import { encodeMessageText, type EncodingFailure } from './message-text.js'
 import { findMetadataReplayId, withReplayId } from './replay-id.js'
 import { TRACE_HEADER } from './trace-header.js'
 
+/** SNS drops a message from every subscription with a filter policy if an attribute contains one of these. */
+const UNFILTERABLE = /["\\\t]/
+
 type Attributes = Record<string, { readonly DataType: 'String'; readonly StringValue: string }>
 
 /** The message body and string attributes that SQS and SNS have in common. */
@@ -54,10 +57,11 @@ export function encodeAttributedMessage(
     return mapped
   }
 
+  const traceparent = encoded.header('traceparent')
   const attributes = toStringAttributes({
     eventId: event.id,
     eventType: event.eventType,
-    traceparent: encoded.header('traceparent'),
+    traceparent: service === 'SNS' && UNFILTERABLE.test(traceparent ?? '') ? undefined : traceparent,
     ...Object.fromEntries(withReplayId(omitNullHeaders(mapped), findMetadataReplayId(event, format))),
   })
   // Only the replay ID can push the count over the limit. Drop the trace context because consumers don't depend on it.

@@ -106,6 +106,14 @@ describe('an SNS message', () => {
     })
   })
 
+  it.each(['"', '\\', '\t'])('omits a traceparent attribute that contains %j, which filters drop', (character) => {
+    const invalid = `00-${character}-01`
+    const { entry } = prepare(outboundEvent({ headers: JSON.stringify({ traceparent: invalid }) }))
+
+    expect(Object.keys(entry.MessageAttributes!)).toEqual(['eventId', 'eventType'])
+    expect(JSON.parse(entry.Message!)).toMatchObject({ traceparent: invalid })
+  })
+
   it('has only three attributes even if the event has 50 headers', () => {
     const headers = Object.fromEntries(Array.from({ length: 50 }, (_, index) => [`header${index}`, 'x']))
     const { entry } = prepare(outboundEvent({ headers: JSON.stringify({ ...headers, traceparent }) }))
