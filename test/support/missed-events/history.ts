@@ -25,6 +25,8 @@ export class History {
   readonly events = new Map<string, ModelEvent>()
   readonly consumers = [new ModelConsumer('stock', 'bus', ['A', 'B']), new ModelConsumer('mail', 'topic', ['A', 'C'])]
   #stalledDestination: string | null = null
+  /** The most recent removal comes first. */
+  readonly #removedTypes: { name: string; type: string; start: number; until: number }[] = []
   readonly #inboxRetention: number
 
   constructor(
@@ -43,7 +45,7 @@ export class History {
 
     for (const consumer of consumers) {
       await this.record(consumer, 'an older event')
-      consumer.starts.set('A', this.missedAfter)
+      consumer.starts.set('A', this.now)
     }
     await this.#declare()
     await this.passTicks(4)
@@ -196,16 +198,33 @@ export class History {
 
   async #changeDeclaration(): Promise<void> {
     const { random } = this
-    const { starts, types } = random.pick(this.consumers)
+    const { name, starts, types } = random.pick(this.consumers)
     const type = random.pick(types)
 
     this.missedAfter = random.pick([60, 120, 120, 420])
     if (!starts.has(type)) {
-      starts.set(type, this.now + this.missedAfter)
+      starts.set(type, this.#predictStart(name, type))
     } else if (random.chance(0.3)) {
+      const start = starts.get(type)!
       starts.delete(type)
+      if (start <= this.now) {
+        this.#removedTypes.unshift({ name, type, start, until: this.now + this.missedAfter })
+      }
     }
     await this.#declare()
+  }
+
+  #predictStart(consumerName: string, type: string): number {
+    const removals = this.#removedTypes.filter((removal) => removal.type === type && removal.until > this.now)
+    const ownRemoval = removals.find(({ name }) => name === consumerName)
+    if (ownRemoval !== undefined) {
+      return ownRemoval.start
+    }
+
+    const receipts = [...this.events.values()].flatMap((event) => (event.type === type ? event.receipts : []))
+    const firstAt = Math.min(this.now, ...receipts.filter(({ outcome }) => outcome === 'delivered').map(({ at }) => at))
+    const hasOtherConsumer = removals.length > 0 || this.consumers.some(({ starts }) => starts.has(type))
+    return hasOtherConsumer || firstAt < this.now - this.missedAfter ? this.now + this.missedAfter : firstAt
   }
 
   async #declare(): Promise<void> {
