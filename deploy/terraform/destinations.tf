@@ -23,6 +23,16 @@ locals {
 
   has_debezium = contains([for destination in local.destinations : destination.type], "debezium")
 
+  # The default threshold is half of SQS's default retention period, so the alarm fires before messages expire.
+  queue_destinations = [for name, destination in local.destinations : name if destination.type == "sqs"]
+  queues = {
+    for name in local.queue_destinations : name => {
+      account     = split(":", local.destinations[name].queueArn)[4]
+      name        = split(":", local.destinations[name].queueArn)[5]
+      lag_seconds = lookup(var.alarm_lag_seconds, name, 172800)
+    }
+  }
+
   # Treat null properties as omitted.
   configured_destinations = {
     for name, destination in local.destinations : name => { for key, value in destination : key => value if value != null }

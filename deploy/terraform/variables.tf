@@ -166,6 +166,23 @@ variable "alarm_topic_arns" {
     condition     = length(var.alarm_topic_arns) == 0 || var.alarm_email == null
     error_message = "alarm_email is set, but so is alarm_topic_arns. Remove alarm_email and subscribe the address to one of those topics."
   }
+
+  validation {
+    condition     = !anytrue([for arn in var.alarm_topic_arns : endswith(arn, ".fifo")])
+    error_message = "alarm_topic_arns contains a FIFO topic, which CloudWatch does not support. Use a standard topic."
+  }
+}
+
+variable "alarm_lag_seconds" {
+  description = "How long a message can wait in a queue before \"Consumer lag\" fires, by destination name. Keep it below the queue's retention period. Default: 172800 (2 days)."
+  type        = map(number)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for seconds in var.alarm_lag_seconds : try(seconds >= 60 && seconds < 1209600, false)])
+    error_message = "Each value in alarm_lag_seconds must be at least 60 and less than 1209600 (14 days). Received: ${jsonencode(var.alarm_lag_seconds)}."
+  }
 }
 
 variable "settings_secrets" {

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { mustSucceed } from '../../scripts/support/program.js'
+import { routePairs } from '../support/destinations/route-pairs.js'
 import { minimal, buildModuleCall } from './support/configurations.js'
 import { buildTestArn } from './support/names.js'
 import { type OfflineWorkspace, openOfflineWorkspace } from './support/offline-plan.js'
@@ -7,6 +8,17 @@ import { type OfflineWorkspace, openOfflineWorkspace } from './support/offline-p
 const { orders } = minimal.destinations
 const endpoint = { engine: 'mysql', host: 'db.example.com' }
 const withDestination = (destination: object) => ({ destinations: { orders: destination } })
+
+/** Lists every pair of routes in one call. A prefix keeps each pair from matching the events of the others. */
+const pairedRoutes = routePairs.flatMap(({ routes }, index) =>
+  routes.map((route) => ({ ...route, eventType: `${index}:${route.eventType}` })),
+)
+const routeProblems = routePairs.flatMap(({ isRefused }, index) => {
+  const pattern = JSON.stringify(pairedRoutes[2 * index]!.eventType)
+  return isRefused
+    ? `routes[${2 * index + 1}] never applies because routes[${2 * index}] (${pattern}) matches first`
+    : []
+})
 
 /**
  * Invalid overrides for a valid module call, with the expected messages. Independent mistakes share a call to save
@@ -33,6 +45,17 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'cluster_arn must be the ARN of an Aurora cluster',
     'endpoint.engine must be "postgres" or "mysql", even for Aurora. Received: "aurora-mysql".',
     'alarm_email is set, but so is alarm_topic_arns',
+  ],
+  alarms: [
+    { alarm_topic_arns: [buildTestArn('sns', 'on-call.fifo')], alarm_lag_seconds: { orders: 59 } },
+    'alarm_topic_arns contains a FIFO topic',
+    'Each value in alarm_lag_seconds must be at least 60 and less than 1209600 (14 days). Received: {"orders":59}.',
+  ],
+  two_addresses: [{ alarm_email: 'a@example.com,b@example.com' }, 'alarm_email must be a valid email'],
+  lag_name: [{ alarm_lag_seconds: { order: 600 } }, 'alarm_lag_seconds contains order, which is not a destination'],
+  ineffective_routes: [
+    { destinations: { bus: orders, billing: orders }, routes: pairedRoutes },
+    `: ${routeProblems.join(', and ')}. Move it before that route`,
   ],
   profile: [{ profile: 'on-demand' }, 'The module does not support the "on-demand" profile yet.'],
   names: [

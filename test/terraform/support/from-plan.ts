@@ -83,14 +83,16 @@ export function readPlannedDeployment(resources: readonly PlannedResource[], nam
       ),
     ),
     alarms: sorted(
-      listResources('cloudwatch_metric_alarm').map((alarm) => ({
-        description: alarm.alarm_description,
-        metric: [alarm.namespace, alarm.metric_name, alarm.statistic, alarm.period],
-        dimensions: alarm.dimensions,
-        condition: [alarm.comparison_operator, alarm.threshold, alarm.datapoints_to_alarm, alarm.evaluation_periods],
-        missingData: alarm.treat_missing_data,
-        actions: [alarm.alarm_actions, alarm.ok_actions],
-      })),
+      listResources('cloudwatch_metric_alarm')
+        .filter((alarm) => alarm.actions_enabled)
+        .map((alarm) => ({
+          description: alarm.alarm_description,
+          metric: [alarm.namespace, alarm.metric_name, alarm.statistic, alarm.period],
+          dimensions: alarm.dimensions,
+          condition: [alarm.comparison_operator, alarm.threshold, alarm.datapoints_to_alarm, alarm.evaluation_periods],
+          missingData: alarm.treat_missing_data,
+          actions: [alarm.alarm_actions, alarm.ok_actions],
+        })),
     ),
     rotation: {
       keys: sorted(
