@@ -1,7 +1,13 @@
 import assert from 'node:assert'
 import { getFailureMessage } from '../support/failure.js'
 import type { DeployedOutbox } from './deployed-outbox.js'
-import { SCHEMA_SQL, type ScriptedEvent, type WriterRequest, type WrittenTransaction } from './service/contract.js'
+import {
+  type FailedWriteErrors,
+  SCHEMA_SQL,
+  type ScriptedEvent,
+  type WriterRequest,
+  type WrittenTransaction,
+} from './service/contract.js'
 
 /** This allows for a throttled invocation, and for a new permission that takes a moment to apply. */
 const CALL_SECONDS = 120
@@ -57,6 +63,18 @@ export class DeployedService {
     )
     assert(transaction?.eventIds.length === events.length, `the writer returned ${JSON.stringify(transaction)}`)
     return transaction.eventIds
+  }
+
+  /** Has the writer insert an order, catch the error from writing the event again, and commit. */
+  catchFailedWrite(orderLabel: string, event: ScriptedEvent): Promise<FailedWriteErrors> {
+    const duplicate = { ...event, idempotencyKey: event.label }
+    return this.#outbox.poll("the writer's response", CALL_SECONDS, () =>
+      this.invokeWriter<FailedWriteErrors>({ action: 'catchFailedWrite', orderLabel, event: duplicate }),
+    )
+  }
+
+  async countOrders(prefix: string): Promise<number> {
+    return (await this.#list('label', 'orders', prefix)).length
   }
 
   /** Keeps writing until an event arrives, because a new rule or filter can drop events. Returns the seconds taken. */

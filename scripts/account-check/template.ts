@@ -11,7 +11,7 @@ import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { DATABASE, FAILING_RESOURCE, type Plan } from './plan.js'
-import { DECLARED_CONSUMERS } from './service/contract.js'
+import { ATTRIBUTE_HEADER, DECLARED_CONSUMERS } from './service/contract.js'
 import { addService } from './service/template.js'
 
 /** The `failing` variant swaps the routes and then fails, so CloudFormation must roll the routes back. */
@@ -30,7 +30,7 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
     destinations: {
       events: { type: 'sqs', create: {} },
       bus: { type: 'eventbridge', create: {} },
-      topic: { type: 'sns', create: { order: 'fifo' } },
+      topic: { type: 'sns', create: { order: 'fifo' }, headers: { note: { header: ATTRIBUTE_HEADER } } },
     },
     // This is the shortest period that a deployment allows.
     alarms: { consumers: DECLARED_CONSUMERS, missedAfterSeconds: 900 },

@@ -1,4 +1,5 @@
 // Checks the path from the service's writer through the bus to the consumer with the standard queue.
+import assert from 'node:assert'
 import { checkSingleEffects, type Delivery } from '../deployed-service.js'
 import type { Check, NoteDifference } from '../runner.js'
 import { EVENT_TYPES, IDLE_TIMEOUT_SECONDS, type Script } from '../service/contract.js'
@@ -12,16 +13,27 @@ const DUPLICATE_SECONDS = 180
 const PAIR_COUNT = 5
 const MAX_BATCH_ROUNDS = 3
 
+const FIRST_EVENT = { eventType: 'Written', label: 'written' }
+
 const { healthy, undeclared, unsubscribed } = EVENT_TYPES.bus
 
 export function buildServiceCheck({ outbox, service, slowFailures }: Context): Check {
   async function write(): Promise<string> {
     await service.createTables()
-    const [eventId = ''] = await service.write({ eventType: 'Written', label: 'written' })
+    const [eventId = ''] = await service.write(FIRST_EVENT)
     await outbox.receiveEvent('destination', eventId)
 
     slowFailures.startBlockingKey()
     return 'the event arrived'
+  }
+
+  async function catchFailedWrite(): Promise<string> {
+    const { writeError, transactionError } = await service.catchFailedWrite('caught', FIRST_EVENT)
+
+    assert(writeError !== null, `the write didn't report a duplicate key. The transaction's error: ${transactionError}`)
+    assert((await service.countOrders('caught')) === 0, 'the change committed without its event')
+    assert(transactionError !== null, 'the transaction reported a commit, although it stored nothing')
+    return `nothing was stored, and the transaction threw ${transactionError}`
   }
 
   async function warmUp(): Promise<string> {
@@ -44,6 +56,11 @@ export function buildServiceCheck({ outbox, service, slowFailures }: Context): C
         requires: 'a working relay',
         provides: 'a working writer',
         run: write,
+      },
+      {
+        expected: "a transaction that catches a failed `write` doesn't commit",
+        requires: 'a working writer',
+        run: catchFailedWrite,
       },
       {
         expected: 'an event from the writer reaches a `ConsumerQueue` through the bus, and its handler commits',

@@ -1,7 +1,8 @@
 // Checks the path from the service's writer through the FIFO topic to the consumer with the FIFO queue.
 import assert from 'node:assert'
 import type { Check, NoteDifference } from '../runner.js'
-import { EVENT_TYPES, type ScriptedEvent } from '../service/contract.js'
+import { getFailureMessage } from '../../support/failure.js'
+import { ATTRIBUTE_HEADER, EVENT_TYPES, type ScriptedEvent } from '../service/contract.js'
 import type { Context } from './context.js'
 import { checkQuickRetries } from './retries.js'
 
@@ -51,6 +52,30 @@ export function buildOrderingCheck({ service, slowFailures }: Context): Check {
     }
   }
 
+  /** An event with the same key follows the quoted one, so the quoted one can't arrive after it. */
+  async function observeQuote(noteDifference: NoteDifference): Promise<string> {
+    const event = { eventType: undeclared, orderingKey: 'quote' }
+    let effects: readonly string[]
+    try {
+      await service.write(
+        { ...event, label: 'quote-with', headers: { [ATTRIBUTE_HEADER]: 'a "quoted" word' } },
+        { ...event, label: 'quote-without', headers: { [ATTRIBUTE_HEADER]: 'a plain word' } },
+      )
+      effects = await service.waitForEffects('quote', ['quote-without'])
+    } catch (error) {
+      // The product works either way, and a new filter can drop both events.
+      return `unknown: ${getFailureMessage(error)}`
+    }
+
+    if (!effects.includes('quote-with')) {
+      return 'the event with the quote was dropped, and the next one arrived'
+    }
+    const seen = 'the event arrived'
+    const subject = 'A message attribute contains a quote, and the subscription filters on another attribute.'
+    noteDifference({ subject, expected: 'SNS drops the event', seen })
+    return seen
+  }
+
   return {
     name: 'Ordering',
     minutes: 1,
@@ -65,6 +90,11 @@ export function buildOrderingCheck({ service, slowFailures }: Context): Check {
         expected: "a key's events stay in order while its second event fails twice and another key is blocked",
         requires: 'a blocked key',
         run: keepOrder,
+      },
+      {
+        expected: 'an observation of what SNS does with an event whose attribute contains a quote',
+        requires: 'a blocked key',
+        run: observeQuote,
       },
     ],
   }

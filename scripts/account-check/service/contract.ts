@@ -17,6 +17,9 @@ export const ROLES = { writer: 'check_writer', consumer: 'check_consumer' } as c
 /** The environment variable that contains a consumer's inbox name. */
 export const CONSUMER_VARIABLE = 'CONSUMER_NAME'
 
+/** The event header that the topic's destination maps to a message attribute. */
+export const ATTRIBUTE_HEADER = 'note'
+
 export const CONSUMER_TIMEOUT_SECONDS = 20
 /** The `timeout` of the consumers' database user. */
 export const IDLE_TIMEOUT_SECONDS = 5
@@ -43,6 +46,7 @@ export interface ScriptedEvent extends Script {
   readonly eventType: string
   readonly orderingKey?: string
   readonly idempotencyKey?: string
+  readonly headers?: Readonly<Record<string, string>>
 }
 
 export interface WriteRequest {
@@ -60,7 +64,17 @@ export interface WrittenTransaction {
 
 export type CallTimes = Readonly<Record<'smallStatement' | 'paddedStatement' | 'begin' | 'commit', number[]>>
 
-export type WriterRequest = WriteRequest | { readonly action: 'timeCalls' }
+/** Asks the writer to insert an order, catch the error from writing an event that already exists, and commit. */
+export interface FailedWriteRequest {
+  readonly action: 'catchFailedWrite'
+  readonly orderLabel: string
+  readonly event: ScriptedEvent
+}
+
+/** Each error is null if the call succeeded. */
+export type FailedWriteErrors = Readonly<Record<'writeError' | 'transactionError', string | null>>
+
+export type WriterRequest = WriteRequest | FailedWriteRequest | { readonly action: 'timeCalls' }
 
 /** The service's migration. Every statement is safe to repeat. */
 export const SCHEMA_SQL: readonly string[] = [

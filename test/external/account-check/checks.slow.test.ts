@@ -37,6 +37,9 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     expect(differences?.match(/^ +[\w-]+ \([\w-]+\): /gm)).toHaveLength(1)
     expect(differences).toContain('json-hint-unreadable')
     expect(differences).toMatch(/Expected: 1\.10\n +Seen: 1\.1\n/)
+    // Unlike SNS, MiniStack's filters accept a quote.
+    expect(differences).toMatch(/Expected: SNS drops the event\n +Seen: the event arrived\n/)
+    expect(report).toContain('nothing was stored, and the transaction threw')
     expect(report).toMatch(/^- Emulated: .*forced/m)
     for (const alarm of ['BacklogAge', 'DeadLetters', 'ConsumerLag']) {
       expect(report).toMatch(new RegExp(`${alarm}Alarm\\S+ changed to ALARM: Forced by the test`))
