@@ -1,3 +1,19 @@
+/** The digest that `appendDigest` adds. A former name's suffix can follow it. */
+const DIGEST_SUFFIX = / #([\da-f]{8})(?=(?: \(renamed to \S+\))?$)/
+
+/** Returns the target to store. A digest distinguishes webhooks or routing keys that have the same address. */
+export function appendDigest(target: string, digest: string | undefined): string {
+  return digest === undefined ? target : `${target} #${digest}`
+}
+
+/** Splits a stored target into the text that operators see and the digest, if it has one. */
+export function splitDigest(recorded: string | null): {
+  readonly target: string | null
+  readonly digest: string | undefined
+} {
+  return { target: recorded?.replace(DIGEST_SUFFIX, '') ?? null, digest: DIGEST_SUFFIX.exec(recorded ?? '')?.[1] }
+}
+
 /** A renamed destination keeps a row under its old name. Returns that row's target, which records the new name. */
 export function targetOfFormerName(target: string, renamedTo: string): string {
   return `${target} (renamed to ${renamedTo})`

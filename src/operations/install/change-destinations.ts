@@ -1,10 +1,17 @@
 import { randomUUID } from 'node:crypto'
 import { appendSchemaFlag } from '../../config/problem.js'
+import { digestEndpoint, hasEndpoint } from '../../config/setting-digests.js'
 import { deploymentActor } from '../../core/model/backlog.js'
-import { currentNames, parseRecordedTarget, targetOfFormerName } from '../../core/model/former-name.js'
+import {
+  appendDigest,
+  currentNames,
+  parseRecordedTarget,
+  splitDigest,
+  targetOfFormerName,
+} from '../../core/model/former-name.js'
 import { listRouteDestinations, type Route, type Routing } from '../../core/model/route.js'
 import { readDestinations } from '../../store/meta/destinations.js'
-import { readRecordedRouting } from '../../store/routing/recorded-routing.js'
+import { readRecordedRouting, readSettingDigests } from '../../store/routing/recorded-routing.js'
 import { addDestinationRow, configure, type StrandedEvents } from '../../store/routing/configure.js'
 import { recordEarlierRenames } from '../../store/routing/earlier-renames.js'
 import { type BacklogContext, moveBacklog, waitForOpenTransactions } from '../../store/routing/move-backlog.js'
@@ -114,21 +121,28 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
 async function readChange(context: BacklogContext, routing: Routing): Promise<DestinationChange> {
   const { database, schema } = context
   const { routes } = await readRecordedRouting(database, schema, context)
-  const recorded = (await readDestinations(database, schema, context)).map((row) => ({
-    ...row,
-    ...parseRecordedTarget(row.target),
-    eventTypes: getRoutedEventTypes(routes, row.name),
-  }))
+  const settingDigests = await readSettingDigests(database, schema, context)
+  const recorded = (await readDestinations(database, schema, context)).map((row) => {
+    const { target, digest } = splitDigest(row.target)
+    return { ...row, ...parseRecordedTarget(target), digest, eventTypes: getRoutedEventTypes(routes, row.name) }
+  })
 
   const targets = new Map(Object.entries(routing.targets ?? {}))
+  const endpoints = new Map(Object.entries(routing.endpoints ?? {}))
   const isInEffect = routing.isInEffect === true
-  const wanted = routing.destinations.map((name) => ({
-    name,
-    target: targets.get(name) ?? findDestinationByName(recorded, name)?.target ?? null,
-    eventTypes: getRoutedEventTypes(routing.routes, name),
-    // On rollback, the previous bus or topic still has its subscribers.
-    isUnsubscribed: !isInEffect && routing.unsubscribed?.includes(name) === true,
-  }))
+  const wanted = routing.destinations.map((name) => {
+    const endpoint = endpoints.get(name)
+    const kept = targets.has(name) ? undefined : findDestinationByName(recorded, name)
+    return {
+      name,
+      target: targets.get(name) ?? kept?.target ?? null,
+      digest: endpoint === undefined ? kept?.digest : digestEndpoint(endpoint),
+      hasEndpointOf: (other: string) => endpoint !== undefined && hasEndpoint(settingDigests, other, endpoint),
+      eventTypes: getRoutedEventTypes(routing.routes, name),
+      // On rollback, the previous bus or topic still has its subscribers.
+      isUnsubscribed: !isInEffect && routing.unsubscribed?.includes(name) === true,
+    }
+  })
   return { recorded, wanted, isInEffect }
 }
 
@@ -145,8 +159,12 @@ function withFormerNames(
   moves: readonly Rename[],
 ): Routing {
   const targets = [
-    ...wanted.flatMap(({ name, target }) => (target === null ? [] : [[name, target] as const])),
-    ...moves.map(({ from, to }) => [from.name, targetOfFormerName(from.target ?? '', to.name)] as const),
+    ...wanted.flatMap(({ name, target, digest }) =>
+      target === null ? [] : [[name, appendDigest(target, digest)] as const],
+    ),
+    ...moves.map(
+      ({ from, to }) => [from.name, targetOfFormerName(appendDigest(from.target ?? '', from.digest), to.name)] as const,
+    ),
   ]
   return {
     destinations: [...destinations, ...moves.map(({ from }) => from.name)],
