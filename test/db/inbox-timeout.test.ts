@@ -221,7 +221,7 @@ describe('an inbox with a Lambda deadline', () => {
       async (statement) =>
         (await tx.execute(statement)).rows
 
-    const record = { ...options, eventId: 'spared', replayId: '', callId: 'c1', queueArn: undefined }
+    const record = { ...options, eventId: 'spared', replayId: '', callId: 'c1', writer: undefined }
     const { sessionId = '' } = await consumer.transaction((tx) => store.insert(createRunner(tx), record, {}))
     const blockedSql = 'INSERT INTO orders (id) VALUES (1)'
     const release = await database.hold(blockedSql)

@@ -1,3 +1,5 @@
+import { ConfigurationError } from '../../core/model/errors.js'
+
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
 
 /**
@@ -18,7 +20,10 @@ export async function withOwnOutcome<Tx, Value>(
   }
 
   if (outcome === undefined) {
-    throw new TypeError("the database's transaction method returned without calling the callback")
+    throw new ConfigurationError(
+      'database',
+      "the database's transaction method returned without calling the callback: import createInbox from your library's entry point",
+    )
   }
   return outcome
 }

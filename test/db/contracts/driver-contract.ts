@@ -241,16 +241,6 @@ export function describeDriver<Tx>(
       expect(warn).not.toHaveBeenCalledWith(expect.anything(), 'InboxPruneWarning')
     })
 
-    test('an inbox without a consumer name warns when two queues share it', async () => {
-      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-      onTestFinished(() => warn.mockRestore())
-      for (const queueArn of ['stock', 'stock', 'billing']) {
-        await inbox.handle('e1', () => Promise.resolve(), { queueArn })
-      }
-
-      expect(warn.mock.calls).toEqual([[expect.stringContaining('e1 from billing was skipped'), 'SharedInboxWarning']])
-    })
-
     test('a handler can call inbox.once for a second event in the same transaction', async () => {
       const outcome = await inbox.handle('e1', (tx) => inbox.once(tx, 'e2', () => Promise.resolve()))
       expect(outcome).toEqual({ handled: true, value: { handled: true } })

@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { afterEach, beforeAll, beforeEach, describe, expect, test, vi, type MockInstance } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
@@ -22,7 +22,7 @@ export interface InboxTestDatabase {
 
 type Options = Partial<current.InboxOptions<current.AnyDatabase<current.AnyTransaction>>>
 
-/** Tests named consumers and pruning on an inbox created by release 506ee93, alongside that release's consumers. */
+/** Tests named consumers and pruning alongside the consumers of release 0.18.0, which didn't require a name. */
 export function describeInbox({ engine, owner, user, connect }: InboxTestDatabase): void {
   const schema = INBOX_SCHEMA
   const isMysql = engine === 'mysql'
@@ -47,7 +47,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
     }
   }
   const openInbox = (options: Options = {}, library = current) =>
-    library.createInbox({ database: { transaction }, schema, ...options })
+    library.createInbox({ consumer: undefined, database: { transaction }, schema, ...options })
   const noEffect = () => Promise.resolve()
   const tryHandle = async (inbox: current.Inbox<current.AnyTransaction>, id: string) =>
     (await inbox.handle(id, noEffect)).handled
@@ -80,97 +80,102 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
   }
 
   let released: typeof current
-  let releasedMigrator: { migrateInbox: typeof migrateInbox }
-  let warn: MockInstance<typeof process.emitWarning>
-  const getWarnings = () => warn.mock.calls.map(([message]) => String(message))
+  const openUnnamedInbox = () => openInbox({}, released)
 
-  async function installReleasedInbox(): Promise<void> {
+  beforeAll(async () => {
+    const entryPoint = path.join(await buildRelease('c23bd736'), 'dist/esm/src/client/drivers/sql.js')
+    released = (await import(entryPoint)) as typeof released
+  })
+  beforeEach(async () => {
     await runAsOwner(`DROP SCHEMA IF EXISTS ${schema} ${isMysql ? '' : 'CASCADE'}`)
-    await releasedMigrator.migrateInbox(owner, migrateOptions())
-    await runAsOwner(isMysql ? `REVOKE ALL, GRANT OPTION FROM ${user}` : `GRANT USAGE ON SCHEMA ${schema} TO ${user}`)
-    await runAsOwner(`GRANT SELECT, INSERT ON ${schema}.inbox TO ${user}`)
-  }
-  async function upgrade(): Promise<void> {
     await migrateInbox(owner, migrateOptions())
+    await runAsOwner(isMysql ? `REVOKE ALL, GRANT OPTION FROM ${user}` : `GRANT USAGE ON SCHEMA ${schema} TO ${user}`)
     for (const table of ['inbox', 'inbox_events']) {
       await runAsOwner(`GRANT SELECT, INSERT, DELETE ON ${schema}.${table} TO ${user}`)
     }
-  }
 
-  beforeAll(async () => {
-    const source = path.join(await buildRelease('506ee93'), 'dist/esm/src')
-    released = (await import(path.join(source, 'drivers/sql.js'))) as typeof released
-    releasedMigrator = (await import(path.join(source, 'store/migrator.js'))) as typeof releasedMigrator
+    // Release 0.18.0 warns when it finds a named consumer's record in the unnamed inbox.
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    return () => warn.mockRestore()
   })
-  beforeEach(async () => {
-    await installReleasedInbox()
-    warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  })
-  afterEach(() => warn.mockRestore())
 
-  describe('an unnamed consumer with only SELECT and INSERT on its table', () => {
-    test('shares inbox records with an earlier release before and after the inbox migration', async () => {
-      const running = openInbox()
-      await tryHandle(openInbox({}, released), 'a')
-      expect(await receive(running, 'stock', 'a', 'b', 'b')).toEqual(['b'])
+  describe('a consumer and release 0.18.0', () => {
+    const stock = { consumer: 'stock' }
 
-      await migrateInbox(owner, migrateOptions())
-      expect(await receive(running, 'stock', 'b', 'c')).toEqual(['c'])
-      expect(await receive(openInbox(), 'stock', 'a', 'c', 'd', 'd')).toEqual(['d'])
-      expect(await receive(openInbox({}, released), 'stock', 'd', 'e')).toEqual(['e'])
-      expect(getWarnings()).toEqual([])
+    test("skip each other's events and replays", async () => {
+      const [before, after] = [openInbox(stock, released), openInbox(stock)]
+      await before.handle('a', noEffect)
+      await before.handle({ id: 'b', replayid: 'r' }, noEffect)
+      await after.handle('c', noEffect)
+      await after.handle({ id: 'd', replayid: 'r' }, noEffect)
+
+      for (const event of ['a', { id: 'b', replayid: 'r' }, 'c', { id: 'd', replayid: 'r' }, 'd']) {
+        expect(await after.handle(event, noEffect)).toEqual({ handled: false })
+        expect(await before.handle(event, noEffect)).toEqual({ handled: false })
+      }
     })
 
-    test('can still INSERT into the inbox without a column list after the inbox migration', async () => {
-      await migrateInbox(owner, migrateOptions())
-      await transaction(async (tx) =>
-        tx.query(`INSERT INTO ${schema}.inbox VALUES ('a', '', ${isMysql ? "''," : ''} now())`, []),
-      )
-      expect(await tryHandle(openInbox(), 'a')).toBe(false)
-    })
+    test.for([false, true])(
+      'send the same statements for a new event (ownsUnnamedInbox: %s)',
+      async (ownsUnnamedInbox) => {
+        async function countStatements(library: typeof current): Promise<number> {
+          let statements = 0
+          const counting = (tx: current.AnyTransaction): current.AnyTransaction => ({
+            query: (sql, parameters) => {
+              statements++
+              return tx.query(sql, parameters)
+            },
+          })
+          const database: Options['database'] = { transaction: (work) => transaction((tx) => work(counting(tx))) }
+          const inbox = openInbox({ ...stock, ownsUnnamedInbox, database }, library)
 
-    test("warns once when it skips events that another queue's handler has already recorded", async () => {
-      await migrateInbox(owner, migrateOptions())
-      await receive(openInbox(), 'stock', 'a', 'b')
+          // The first event also inspects the database.
+          await receive(inbox, 'stock', crypto.randomUUID())
+          statements = 0
+          await receive(inbox, 'stock', crypto.randomUUID())
+          return statements
+        }
 
-      expect(await receive(openInbox(), 'billing', 'a', 'b')).toEqual([])
-      expect(getWarnings()).toEqual([
-        expect.stringMatching(/^Event a from \S+billing was skipped because .* \S+stock .*\{ consumer \}/),
-      ])
-    })
-
-    test('fails once and then handles events again if its database is restored to before the inbox migration', async () => {
-      await migrateInbox(owner, migrateOptions())
-      const inbox = openInbox()
-      await receive(inbox, 'stock', 'a')
-      await installReleasedInbox()
-
-      await expect(inbox.handle('b', noEffect, { queueArn: 'stock' })).rejects.toThrow(
-        /Unknown column|outbox migrate --inbox/,
-      )
-      expect(await receive(inbox, 'stock', 'b')).toEqual(['b'])
-    })
-
-    test('is told which migration or grants it needs to use the consumer option or prune()', async () => {
-      const expectedAdvice = /inbox_events .*inbox: true.*"outbox migrate --inbox" and grant SELECT and INSERT/
-      await expect(tryHandle(openInbox({ consumer: 'stock' }), 'a')).rejects.toThrow(expectedAdvice)
-
-      await migrateInbox(owner, migrateOptions())
-      await expect(tryHandle(openInbox({ consumer: 'stock', ownsUnnamedInbox: true }), 'a')).rejects.toThrow(
-        expectedAdvice,
-      )
-      expect(await count('inbox')).toBe(0)
-
-      await addRecords(undefined, 40, 1)
-      await expect(openInbox().prune({ olderThanDays: 30 })).rejects.toThrow('grant SELECT and DELETE')
-    })
+        expect(await countStatements(current)).toBe(await countStatements(released))
+      },
+    )
   })
 
   describe('a named consumer', () => {
-    beforeEach(upgrade)
+    test('is told which grants it needs to handle events or prune', async () => {
+      await runAsOwner(`REVOKE SELECT, INSERT, DELETE ON ${schema}.inbox_events FROM ${user}`)
+      const inbox = openInbox({ consumer: 'stock', ownsUnnamedInbox: true })
+
+      await expect(tryHandle(inbox, 'a')).rejects.toThrow(
+        /inbox_events .*inbox: true.*"outbox migrate --inbox" and grant SELECT and INSERT/,
+      )
+      await expect(inbox.prune({ olderThanDays: 30 })).rejects.toThrow('grant SELECT and DELETE')
+      expect(await count('inbox')).toBe(0)
+    })
+
+    test('skips a record that plain SQL added to the unnamed inbox without a column list', async () => {
+      await transaction(async (tx) =>
+        tx.query(`INSERT INTO ${schema}.inbox VALUES ('a', '', ${isMysql ? "''," : ''} now())`, []),
+      )
+
+      expect(await tryHandle(openInbox({ consumer: 'stock', ownsUnnamedInbox: true }), 'a')).toBe(false)
+    })
+
+    test("doesn't skip another consumer's event if both set ownsUnnamedInbox, even with an older snapshot", async () => {
+      const [stock, billing] = ['stock', 'billing'].map((consumer) => openInbox({ consumer, ownsUnnamedInbox: true }))
+
+      const result = await transaction(async (tx) => {
+        await tx.query(`SELECT count(*) FROM ${schema}.inbox`, [])
+        await tryHandle(stock!, 'a')
+        return billing!.once(tx, 'a', noEffect)
+      })
+
+      expect(result.handled).toBe(true)
+      expect(await tryHandle(billing!, 'a')).toBe(false)
+    })
 
     test("doesn't handle an event twice when ownsUnnamedInbox is enabled, rolled back or removed", async () => {
-      const [before, named] = [openInbox({}, released), openInbox({ consumer: 'stock', ownsUnnamedInbox: true })]
+      const [before, named] = [openUnnamedInbox(), openInbox({ consumer: 'stock', ownsUnnamedInbox: true })]
       await tryHandle(before, 'a')
 
       expect(await receive(named, 'stock', 'a', 'b')).toEqual(['b'])
@@ -178,12 +183,11 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await receive(openInbox({ consumer: 'stock' }), 'stock', 'b', 'c')).toEqual(['c'])
       expect(await receive(named, 'stock', 'c')).toEqual([])
       expect(await receive(openInbox({ consumer: 'billing' }), 'billing', 'a', 'b')).toEqual(['a', 'b'])
-      expect(getWarnings()).toEqual([])
     })
 
     test('handles each event once when instances with and without ownsUnnamedInbox run concurrently', async () => {
       const named = openInbox({ consumer: 'stock', ownsUnnamedInbox: true })
-      const adjacentVersions = [openInbox({}, released), openInbox({ consumer: 'stock' })]
+      const adjacentVersions = [openUnnamedInbox(), openInbox({ consumer: 'stock' })]
       for (let round = 0; round < 20; round++) {
         const other = adjacentVersions[round % 2]!
         const outcomes = await Promise.all([named, other, named, other].map((inbox) => tryHandle(inbox, `e${round}`)))
@@ -234,15 +238,14 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
 
   describe('inbox pruning', () => {
     beforeEach(async () => {
-      await upgrade()
       for (const consumer of [undefined, 'billing', 'stock']) {
         await addRecords(consumer, 31, 600)
       }
     })
     async function expectConsumersToProceed(): Promise<void> {
-      for (const consumer of [undefined, 'billing', 'stock']) {
+      for (const inbox of [openUnnamedInbox(), openInbox({ consumer: 'billing' }), openInbox({ consumer: 'stock' })]) {
         for (const prefix of ['0', '31ë1', 'z']) {
-          expect(await tryHandle(openInbox({ consumer }), prefix + crypto.randomUUID())).toBe(true)
+          expect(await tryHandle(inbox, prefix + crypto.randomUUID())).toBe(true)
         }
       }
     }
@@ -253,7 +256,8 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       }
       expect(await openInbox({ consumer: 'stock' }).prune({ olderThanDays: 30 })).toEqual({ deleted: 600, more: false })
       expect([await count('inbox'), await count('inbox_events')]).toEqual([605, 605])
-      expect(await openInbox().prune({ olderThanDays: 30 })).toEqual({ deleted: 600, more: false })
+      const owner = openInbox({ consumer: 'stock', ownsUnnamedInbox: true })
+      expect(await owner.prune({ olderThanDays: 30 })).toEqual({ deleted: 600, more: false })
       expect([await count('inbox'), await count('inbox_events')]).toEqual([5, 605])
     })
 
@@ -268,10 +272,10 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
 
     test('stops after the current batch when it is aborted', async () => {
       const controller = new AbortController()
-      const inbox = openInbox({ database: beforeEachCommit(() => controller.abort()) })
+      const inbox = openInbox({ consumer: 'stock', database: beforeEachCommit(() => controller.abort()) })
 
       expect(await inbox.prune({ olderThanDays: 30, signal: controller.signal })).toEqual({ deleted: 500, more: true })
-      expect(await count('inbox')).toBe(100)
+      expect(await count("inbox_events WHERE consumer = 'stock'")).toBe(100)
     })
 
     test("doesn't block a consumer whose event ID sorts after the deleted records", async () => {

@@ -14,11 +14,7 @@ const effect = vi.fn(() => Promise.resolve())
 const event = { specversion: '1.0', id: 'e1', type: 'OrderPlaced', data: {} }
 const body = JSON.stringify(event)
 
-beforeEach(() => {
-  effect.mockClear()
-  const warn = vi.spyOn(console, 'warn').mockReturnValue()
-  return () => warn.mockRestore()
-})
+beforeEach(() => void effect.mockClear())
 
 describe('eventHandler', () => {
   const handle = (input: unknown) =>
@@ -38,24 +34,42 @@ describe('eventHandler', () => {
     expect(effect).not.toHaveBeenCalled()
   })
 
-  test.each([{ data: null }, { specversion: '1.0' }])(
-    'ignores an event type that has no handler, even if the event has only an id, a type and %j',
-    async (fields) => {
-      await handle({ id: 'e1', type: 'Other', ...fields })
+  test.each<[string, unknown]>([
+    ['no entry', { Other: effect }],
+    ['an undefined entry, even if other types are ignored', { OrderPlaced: undefined, '*': null }],
+    ['an entry that is not a function', { OrderPlaced: false }],
+    ['only a pattern', { 'Order*': effect }],
+  ])('fails an event whose type has %s', async (_, handlers) => {
+    await expect(eventHandler(inbox, handlers as never)(event)).rejects.toThrow(
+      "OrderPlaced has no handler: add one, or ignore the type with { 'OrderPlaced': null }",
+    )
+  })
 
-      expect(effect).not.toHaveBeenCalled()
-    },
-  )
+  test.each([
+    ['its type is null', { OrderPlaced: null, '*': effect }, 'OrderPlaced'],
+    ["'*' is null", { '*': null }, 'OrderPlaced'],
+    ['it is a canary', { '*': effect }, CANARY_EVENT_TYPE],
+  ])('ignores an event without recording it if %s', async (_, handlers, type) => {
+    const record = vi.fn()
 
-  test('calls the matching handler even if the event has no data or specversion', async () => {
-    await handle({ id: 'e1', type: 'OrderPlaced' })
-    await eventHandler(inbox, { '*': effect })({ id: 'e1' } as ReceivedEvent)
+    await eventHandler({ ...inbox, handle: record }, handlers)({ ...event, type })
 
-    expect(effect).toHaveBeenCalledTimes(2)
+    expect(record).not.toHaveBeenCalled()
+  })
+
+  test("ignores a type's other versions with null, but passes a raw event to its only typed handler", async () => {
+    const typedHandler = defineEvent('OrderPlaced', { schema: z.unknown() }).handler(effect)
+    const handleVersion1 = eventHandler(inbox, [typedHandler, { OrderPlaced: null }])
+
+    await handleVersion1({ ...event, eventversion: 2 })
+    expect(effect).not.toHaveBeenCalled()
+
+    await handleVersion1(event)
+    expect(effect).toHaveBeenCalledOnce()
   })
 })
 
-describe('a handler registered under an unsupported wildcard pattern', () => {
+describe('a handler registered under an unsupported wildcard pattern while other types are ignored', () => {
   test.each([
     ['Order*', 'OrderPlaced', 1],
     ['Order*', 'Order', 1],
@@ -70,9 +84,9 @@ describe('a handler registered under an unsupported wildcard pattern', () => {
   ])(
     'the %j handler is not called for the event type %j, and sqsHandler reports %i error(s)',
     async (name, type, failures) => {
-      for (const handlers of [{ [name]: effect }, [defineEvent(name, { schema: z.unknown() }).handler(effect)]]) {
+      for (const handlers of [{ [name]: effect }, defineEvent(name, { schema: z.unknown() }).handler(effect)]) {
         const errors: string[] = []
-        const handler = sqsHandler(inbox, handlers, (error) => errors.push(String(error)))
+        const handler = sqsHandler(inbox, [handlers, { '*': null }], (error) => errors.push(String(error)))
         await handler([{ messageId: 'm', body: { ...event, type } }])
         expect(errors).toEqual(
           Array.from({ length: failures }, (): unknown => expect.stringContaining(`the "${name}" handler`)),

@@ -164,3 +164,30 @@ it('fromKafka adds the replay ID to a deserialized CloudEvent whose prototype ha
 
   expect({ ...fromKafka({ value, headers: { [REPLAY_ID_HEADER]: id } }) }).toEqual({ ...fields, replayid: id })
 })
+
+describe('a number in a payload', () => {
+  const parse = (json: string): unknown =>
+    fromVerifiedWebhook(`{"specversion":"1.0","id":"${id}","type":"A","data":${json}}`, {}).data
+
+  it.each([
+    ['the smallest unsafe integer', '9007199254740992'],
+    ['a 64-bit ID that a number could represent', '1152921504606846976'],
+    ['a negative 64-bit integer', '-9223372036854775808'],
+    ['a larger integer that would lose digits', '123456789012345678901234567890'],
+  ])('arrives as a string if it is %s', (_, digits) => {
+    expect(parse(`{"ids": [${digits}]}`)).toEqual({ ids: [digits] })
+  })
+
+  it.each([
+    '9007199254740991',
+    '602000000000000000000000',
+    '12345678901234567.5',
+    '"id 12345678901234567890"',
+    '{"a":1,"a":2}',
+    '{"__proto__":{"isAdmin":true}}',
+  ])('leaves %s beside a large integer as JSON.parse does', (json) => {
+    const [value] = parse(`[${json}, 12345678901234567890]`) as unknown[]
+
+    expect(JSON.stringify(value)).toBe(JSON.stringify(JSON.parse(json)))
+  })
+})

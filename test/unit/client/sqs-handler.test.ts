@@ -1,8 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { OutboxError, SqlError } from '../../../src/core/model/errors.js'
 import { createInbox, sqsHandler, sqsRecordHandler, type AnyTransaction } from '../../../src/client/drivers/sql.js'
+import { LOGS_WHOLE_ERRORS } from '../../../src/client/inbox/failure-text.js'
+import type { SqsHandlerOptions } from '../../../src/client/inbox/sqs-handler.js'
 import type { SqsBatch } from '../../../src/client/inbox/sqs-record.js'
-import { CANARY_EVENT_TYPE } from '../../../src/core/relay/canary.js'
 
 /** Every event is new to this database. */
 const query = vi.fn((_sql: string) =>
@@ -256,36 +257,51 @@ describe('consumer logging', () => {
       expect(lines).toEqual([])
     })
   })
+})
 
-  test.each([
-    ['sqsHandler', () => sqsHandler(inbox, handlers), (record: object) => [record]],
+describe('a failed message in Lambda', () => {
+  const QUEUE_ARN = 'arn:aws:sqs:us-east-1:111122223333:stock'
+  const Records = [message('a', { eventSourceARN: QUEUE_ARN, body: '' }), message('b', { eventSourceARN: QUEUE_ARN })]
+  const createHandler = (options: SqsHandlerOptions = {}) =>
+    sqsHandler(inbox, { A: () => Promise.resolve() }, { onFailure: () => undefined, ...options })
+  beforeEach(() => {
+    vi.stubEnv('AWS_LAMBDA_FUNCTION_NAME', 'stock')
+    vi.stubEnv('OUTBOX_CONSUMER_QUEUE_0000000A', `${QUEUE_ARN}-other`)
+    return () => vi.unstubAllEnvs()
+  })
+
+  test("fails the invocation if the function's ConsumerQueue is for another queue", async () => {
+    await expect(createHandler()({ Records })).rejects.toMatchObject({
+      code: 'BatchFailed',
+      message: expect.stringMatching(/^1 of 2 messages failed.*reportBatchItemFailures/) as unknown,
+    })
+  })
+
+  test.each<[string, () => Promise<unknown>]>([
     [
-      'sqsHandler with onFailure',
-      () => sqsHandler(inbox, handlers, expect.unreachable as never),
-      (record: object) => [record],
+      'a ConsumerQueue delivered it',
+      () => {
+        vi.stubEnv('OUTBOX_CONSUMER_QUEUE_0000000B', QUEUE_ARN)
+        return createHandler()({ Records })
+      },
     ],
-    ['sqsRecordHandler', () => sqsRecordHandler(inbox, handlers), (record: object) => record],
-  ])(
-    '%s logs the first dropped event of each type that has no handler, except for canary events',
-    async (_, create, toInput) => {
-      const handle = create()
+    ['reportBatchItemFailures is set', () => createHandler({ reportBatchItemFailures: true })({ Records })],
+    ['a pipe delivered it', () => createHandler()(Records)],
+    ['startLocalConsumer delivered it', () => createHandler()({ Records }, { [LOGS_WHOLE_ERRORS]: true })],
+  ])('is reported in the response if %s', async (_, invoke) => {
+    expect(await invoke()).toEqual({ batchItemFailures: [{ itemIdentifier: 'a' }] })
+  })
 
-      for (const record of [
-        buildTypedMessage('b1', 'B'),
-        buildTypedMessage('k', CANARY_EVENT_TYPE),
-        buildTypedMessage('b2', 'B'),
-        buildTypedMessage('c1', 'C'),
-        message('x'),
-      ]) {
-        await handle(toInput(record) as never)
-      }
+  test("doesn't affect a later batch that succeeds", async () => {
+    const handler = createHandler()
+    await handler({ Records }).catch(() => undefined)
 
-      expect(lines).toEqual([
-        expect.stringMatching(/^Event b1 \(B\) was dropped because its type has no handler/),
-        expect.stringMatching(/^Event c1 \(C\) was dropped/),
-      ])
-    },
-  )
+    expect(await handler({ Records: Records.slice(1) })).toEqual({ batchItemFailures: [] })
+  })
+
+  test('cannot be lost because reportBatchItemFailures is the string "false"', () => {
+    expect(() => createHandler({ reportBatchItemFailures: 'false' as never })).toThrow('must be true or false')
+  })
 })
 
 describe('the Lambda deadline', () => {

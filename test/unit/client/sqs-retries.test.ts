@@ -153,20 +153,33 @@ describe('the sqs option', () => {
     expect(warnings).toEqual([])
   })
 
-  it('ignores any value except an SQS instance, with one warning', async () => {
-    const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    const versionTwoClient = { ...createFakeSqs(21, 180), send: undefined }
-    setUp(DOWN, {}, { sqs: undefined })
-    expect(emitWarning).not.toHaveBeenCalled()
+  it('accepts an SQSClient', async () => {
+    vi.useRealTimers()
+    const fake = createFakeSqs(21, 180)
+    const sqs = new SQSClient({ endpoint: 'http://127.0.0.1:1', region: 'us-east-1' })
+    const send = vi
+      .spyOn(sqs, 'send')
+      .mockResolvedValueOnce({ QueueUrl: 'the URL' } as never)
+      .mockResolvedValueOnce((await fake.getQueueAttributes()) as never)
+      .mockResolvedValueOnce({} as never)
 
-    for (const sqs of [new SQSClient({ endpoint: 'http://127.0.0.1:1' }), versionTwoClient, 'a URL', null]) {
-      const response = await setUp(DOWN, {}, { sqs }).handler([buildRecord('a')])
-      expect(response.batchItemFailures).toHaveLength(1)
-    }
+    await setUp(DOWN, {}, { sqs }).handler([buildRecord('a')])
 
-    expect(emitWarning.mock.calls).toEqual([[expect.stringContaining('an instance of SQS'), 'OutboxWarning']])
-    expect(versionTwoClient.getQueueUrl).not.toHaveBeenCalled()
-    expect(warnings).toEqual([])
+    const commands = send.mock.calls.map(([command]) => command)
+    expect(commands.map(({ constructor }) => constructor.name)).toEqual([
+      'GetQueueUrlCommand',
+      'GetQueueAttributesCommand',
+      'ChangeMessageVisibilityBatchCommand',
+    ])
+    expect(commands[2]?.input).toMatchObject({ QueueUrl: 'the URL', Entries: [{ VisibilityTimeout: 2 }] })
+  })
+
+  it.each([
+    ['version 2 of the SDK', { ...createFakeSqs(21, 180), send: undefined }],
+    ["another service's client", { send: vi.fn(), config: { serviceId: 'SNS' } }],
+    ['a URL', 'http://127.0.0.1:1'],
+  ])('rejects %s', (_, sqs) => {
+    expect(() => setUp(DOWN, {}, { sqs })).toThrow('sqs must be an SQSClient or SQS instance')
   })
 })
 

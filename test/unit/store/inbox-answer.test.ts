@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { SqlRow } from '../../../src/core/ports/index.js'
 import { inboxStores } from '../../../src/store/inbox-stores.js'
 
-const record = { schema: 'outbox', consumer: 'stock', eventId: 'e1', replayId: '', callId: 'c1', queueArn: undefined }
+const record = { schema: 'outbox', consumer: 'stock', eventId: 'e1', replayId: '', callId: 'c1', writer: undefined }
 
 describe.each(['postgres', 'mysql'] as const)("the inbox's query results on %s", (engine) => {
   const store = inboxStores[engine]
@@ -37,7 +37,7 @@ describe.each(['postgres', 'mysql'] as const)("the inbox's query results on %s",
 
     await expect(insert(rows)).rejects.toThrow(unreadable)
     await expect(store.queryRecordState(respondWith(rows), record)).rejects.toThrow(unreadable)
-    await expect(store.canStoreQueue(respondWith(rows), 'outbox')).rejects.toThrow(unreadable)
+    await expect(store.hasOwnRecord(respondWith(rows), record, '7/8')).rejects.toThrow(unreadable)
     await expect(store.prune(respondWith(rows), record, { olderThanDays: 1, limit: 500 })).rejects.toThrow(unreadable)
   })
 
