@@ -1,17 +1,15 @@
-import type { NewEventRow } from '../../store/shared/writing-port.js'
-import { getActiveTraceHeaders, type TraceHeaders } from '../../telemetry/tracing/trace-context.js'
+import type { TraceHeaders } from '../../telemetry/tracing/trace-context.js'
 import { maxHeadersBytes, normalizeHeaderName } from './validate-event.js'
 
 /**
- * Adds the active trace context to rows that don't have one. Without OpenTelemetry, the rows are returned unchanged.
+ * Adds the trace context to headers that don't have one. Omits trace headers that exceed the size limit because tracing
+ * must never fail a write.
  */
-export function withActiveTrace(rows: readonly NewEventRow[]): readonly NewEventRow[] {
-  const trace = getActiveTraceHeaders()
-  return trace === undefined ? rows : rows.map((row) => ({ ...row, headers: withTrace(row.headers, trace) }))
-}
+export function withTrace(headers: string | undefined, trace: TraceHeaders | undefined): string | undefined {
+  if (trace === undefined) {
+    return headers
+  }
 
-/** Omits trace headers that exceed the size limit because tracing must never fail a write. */
-function withTrace(headers: string | undefined, trace: TraceHeaders): string | undefined {
   const eventHeaders = JSON.parse(headers ?? '{}') as Readonly<Record<string, string>>
   if (Object.keys(eventHeaders).some((name) => normalizeHeaderName(name) === 'traceparent')) {
     return headers

@@ -4,13 +4,14 @@ import { ConfigurationError } from '../../core/model/errors.js'
 const GUESSES: Readonly<Record<string, RegExp>> = {
   schema: /^(outbox)?schema(name)?$/,
   defaultHeaders: /^getdefaultheaders$/,
+  onDuplicate: /^(if|on|throwon|skipon|skip)duplicate(s|key)?$/,
 }
 /** Names such as `$schema` and `scheme` look like typos, but they're common in shared configuration objects. */
 const UNRELATED_NAMES = /^[$_]|^schem(e|as)$/i
 
 /**
  * Rejects names that resemble an option that isn't specified. Other names are allowed because callers pass shared
- * configuration objects.
+ * configuration objects and request contexts.
  */
 export function checkOptionNames(options: unknown, knownNames: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
