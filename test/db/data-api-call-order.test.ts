@@ -137,6 +137,24 @@ describe('while a retry is pending', () => {
     },
   )
 
+  it.for([
+    ['a savepoint', () => execute('ROLLBACK TO SAVEPOINT s')],
+    ['the transaction', rollBack],
+  ] as const)('a waiting call fails without being sent if the caller rolls back %s', async ([, undo]) => {
+    await execute('SAVEPOINT s')
+    await throttleInsert('before the retry')
+    const waitingCalls = Promise.allSettled(laterCalls.map(([, sendLaterCall]) => sendLaterCall()))
+    await nextTurn()
+
+    const rolledBack = undo()
+    await nextTurn()
+    endWaits()
+    await rolledBack
+
+    expect(await waitingCalls).toMatchObject(laterCalls.map(() => ({ reason: { errorName: 'CallRolledBack' } })))
+    expect(listRequests()).not.toContain(buildInsert(2))
+  })
+
   const endSessionSql = inboxStores[engine].endStatements('terminate')[0]!
 
   it.for([

@@ -1,5 +1,4 @@
-// Covers the warnings and errors after a caller ends its transaction. library.test.ts checks what gets stored.
-import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
+// Covers the warnings and errors when a caller tries to end its transaction. library.test.ts checks what gets stored.
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createDataApiDatabase, type DataApiTransaction } from '../../src/client/drivers/data-api.js'
 import { createInbox as createPgInbox } from '../../src/client/drivers/pg.js'
@@ -11,7 +10,8 @@ import { createPlanDrivers, type Driver } from '../support/library/drivers.js'
 const database = await PlanDatabase.start()
 const allDrivers = await createPlanDrivers(database)
 const drivers = allDrivers.filter(({ name }) => name !== 'joinTransaction')
-const [dataApi, joined] = allDrivers as [Driver<DataApiTransaction>, Driver<DataApiTransaction>]
+const dataApi = allDrivers[0] as Driver<DataApiTransaction>
+const otherDrivers = drivers.filter((driver) => driver !== dataApi)
 const isMysql = database.engine === 'mysql'
 const clientOptions = { ...database.target, client: database.sdk }
 
@@ -23,6 +23,8 @@ let warnings: string[] = []
 const insertRow = () => `INSERT INTO marks VALUES (${id}, 'row')`
 const writeEvent = (tx: DataApiTransaction) =>
   dataApi.outbox.write(tx, [{ eventType: 'event', aggregateId: String(id), payload: {} }])
+const retryTransaction = (work: (tx: DataApiTransaction) => Promise<void>) =>
+  createDataApiDatabase(clientOptions).transaction(work, { maxAttempts: 3 })
 
 async function sendAll<Tx>(driver: Driver<Tx>, tx: Tx, statements: readonly string[]): Promise<void> {
   for (const sql of statements) {
@@ -48,7 +50,7 @@ beforeEach(() => {
 
 describe('the inbox', () => {
   // Kysely doesn't expose MySQL's status flags.
-  it.for(drivers.filter(({ name }) => !isMysql || name !== 'Kysely'))(
+  it.for(otherDrivers.filter(({ name }) => !isMysql || name !== 'Kysely'))(
     'succeeds and warns once if handlers commit as their last step, with $name',
     async (driver) => {
       for (const event of ['a', 'b']) {
@@ -63,7 +65,7 @@ describe('the inbox', () => {
   it.for(drivers)("doesn't warn about savepoints, a nested inbox or a failure, with $name", async (driver) => {
     const effect = async (tx: unknown) => {
       await sendAll(driver, tx, [insertRow(), 'SAVEPOINT part', 'ROLLBACK TO part'])
-      await sendAll(driver, tx, isMysql ? [] : [DDL, 'BEGIN', 'RESET ALL'])
+      await sendAll(driver, tx, isMysql ? [] : [DDL, 'RESET ALL'])
       await driver.inbox.once(tx, `a/${id}`, () => Promise.resolve())
     }
 
@@ -73,19 +75,6 @@ describe('the inbox', () => {
 
     expect(await database.storedBy(id)).toHaveLength(3)
     expect(warnings).toEqual([])
-  })
-
-  it.for<[string, (tx: DataApiTransaction) => Promise<unknown>]>([
-    ['tx.commit()', (tx) => tx.commit()],
-    ['a statement', (tx) => tx.execute(isMysql ? DDL : 'END')],
-  ])('warns if a /data-api handler fails after it commits using %s', async ([, commit]) => {
-    const handled = dataApi.inbox.handle(`message/${id}`, async (tx) => {
-      await commit(tx)
-      throw new Error('own')
-    })
-
-    await expect(handled).rejects.toThrow('own')
-    expect(warnings).toEqual([EARLY_END])
   })
 
   it.runIf(!isMysql)("doesn't warn if a stub's responses omit the current session", async () => {
@@ -102,111 +91,32 @@ describe('the inbox', () => {
 })
 
 describe('database.transaction', () => {
-  it.for([
-    { sql: 'COMMIT', isRetried: false },
-    { sql: DDL, isRetried: !isMysql },
-    { sql: 'BEGIN', isRetried: !isMysql },
-    { sql: 'SAVEPOINT part', isRetried: true },
-  ])('applies a change once if the response to a later $sql is lost', async ({ sql, isRetried }) => {
-    let attempts = 0
+  const endingStatements = ['COMMIT', 'ROLLBACK', 'BEGIN', '/* helper */ start transaction']
+  if (isMysql) {
+    endingStatements.push(DDL, 'TRUNCATE ballast', 'SET autocommit = 1')
+  }
+
+  it.for(endingStatements)('rejects %s and stores nothing, even if the error is caught', async (sql) => {
+    let error: unknown
 
     // A new client doesn't know the engine yet.
-    const outcome = await createDataApiDatabase(clientOptions)
-      .transaction(async (tx) => {
-        await tx.execute(insertRow())
-        if (++attempts === 1) {
-          dataApi.lose('next', 'response')
-        }
-        await tx.execute(sql)
-      })
-      .catch((error: unknown) => error)
-
-    const partlyCommitted = expect.objectContaining({ kind: 'ambiguous', errorName: 'TransactionOver' }) as unknown
-    expect(outcome).toEqual(isRetried ? undefined : partlyCommitted)
-    expect(await database.storedBy(id)).toEqual(['row'])
-  })
-
-  it.for([
-    { before: 'nothing', isShared: false, outcome: undefined },
-    { before: "another client's change", isShared: true, outcome: 'ambiguous' },
-  ])('applies changes once if the callback restarts its transaction after $before', async ({ isShared, outcome }) => {
-    let attempts = 0
-
-    const committed = dataApi.transaction(async (tx) => {
-      if (isShared) {
-        const { transactionId } = tx
-        await database.sdk.send(new ExecuteStatementCommand({ ...database.target, transactionId, sql: insertRow() }))
-      }
-      await sendAll(dataApi, tx, ['COMMIT', 'START TRANSACTION'])
-      if (++attempts === 1) {
-        dataApi.lose('next', 'response')
-      }
+    const committed = createDataApiDatabase(clientOptions).transaction(async (tx) => {
       await tx.execute(insertRow())
+      error = await tx.execute(sql).catch((thrown: unknown) => thrown)
     })
 
-    expect(await committed.catch((error: unknown) => (error as { kind?: string }).kind)).toBe(outcome)
-    expect(await database.storedBy(id)).toEqual(['row'])
-    expect(warnings).toEqual(isShared ? [EARLY_END] : [])
+    await expect(committed).rejects.toMatchObject({ errorName: 'TransactionControl' })
+    expect(error).toMatchObject({ kind: 'permanent', errorName: 'TransactionControl' })
+    expect(await database.storedBy(id)).toEqual([])
   })
 
-  it.for<[string, boolean]>([
-    ['BEGIN; SELECT 1; ROLLBACK; BEGIN', true],
-    ['INSERT; ROLLBACK; START TRANSACTION; INSERT; ROLLBACK; BEGIN', true],
-    ['INSERT; ROLLBACK; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; BEGIN', true],
-    ['INSERT; ROLLBACK WORK AND CHAIN', true],
-    ['COMMIT AND CHAIN', true],
-    ['SELECT 1; BEGIN; ROLLBACK; BEGIN', !isMysql],
-    [`INSERT; ${DDL}; ROLLBACK; BEGIN`, !isMysql],
-    ['ROLLBACK AND NO CHAIN', false],
-    ['ROLLBACK /* AND CHAIN */', false],
-    ['ROLLBACK; INSERT; BEGIN', false],
-    ['INSERT; COMMIT AND CHAIN; ROLLBACK; BEGIN', false],
-    ['INSERT; BEGIN; COMMIT AND CHAIN', false],
-    ["CALL add_mark(0, 'row'); ROLLBACK; BEGIN", false],
-  ])('warns after %s, and whether it retries a lost call is %s', async ([script, isRetried]) => {
-    let attempts = 0
-
-    const outcome = await dataApi
-      .transaction(async (tx) => {
-        await sendAll(dataApi, tx, script.replaceAll('INSERT', insertRow()).split('; '))
-        if (++attempts === 1) {
-          dataApi.lose('next', 'response')
-        }
-        await tx.execute(insertRow())
-      })
-      .then(
-        () => database.storedBy(id),
-        (error: unknown) => (error as { kind?: string }).kind,
-      )
-
-    expect(outcome).toEqual(isRetried ? ['row'] : 'ambiguous')
-    expect(attempts).toBe(isRetried ? 2 : 1)
-    expect(warnings).toEqual([EARLY_END])
-  })
-
-  it("doesn't accept an event that was rolled back as proof that the restarted transaction failed", async () => {
-    const committed = dataApi.transaction(async (tx) => {
-      await writeEvent(tx)
-      await sendAll(dataApi, tx, ['ROLLBACK', 'BEGIN', insertRow()])
-      dataApi.lose('commit', 'response')
+  it('accepts savepoints, temporary tables and, on PostgreSQL, other DDL', async () => {
+    await dataApi.transaction(async (tx) => {
+      await sendAll(dataApi, tx, [insertRow(), 'SAVEPOINT part', 'ROLLBACK WORK TO part', 'RELEASE SAVEPOINT part'])
+      await tx.execute('CREATE TEMPORARY TABLE draft (n integer)')
+      await sendAll(dataApi, tx, isMysql ? ['DROP TEMPORARY TABLE draft'] : ['TRUNCATE draft', 'DROP TABLE draft'])
     })
 
-    await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
-    expect(await database.storedBy(id)).toEqual(['row'])
-  })
-
-  it("doesn't retry after an early commit if the transaction is wrapped", async () => {
-    const client = createDataApiDatabase(clientOptions)
-    const begin = client.begin.bind(client)
-    client.begin = async () => new Proxy(await begin(), {})
-
-    const committed = client.transaction(async (tx) => {
-      await sendAll(dataApi, tx, [insertRow(), 'COMMIT'])
-      dataApi.lose('next', 'response')
-      await tx.execute('SELECT 1')
-    })
-
-    await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(await database.storedBy(id)).toEqual(['row'])
   })
 
@@ -217,18 +127,16 @@ describe('database.transaction', () => {
   ])("commits once if tx.commit()'s response is lost and the callback %s", async ([, expectedOutcome, finish]) => {
     let attempts = 0
 
-    const outcome = await dataApi
-      .transaction(async (tx) => {
-        await writeEvent(tx)
-        if (++attempts === 1) {
-          dataApi.lose('commit', 'response')
-        }
-        await finish(tx.commit())
-      })
-      .then(
-        () => 'returned',
-        (error: unknown) => (error as { kind?: string }).kind,
-      )
+    const outcome = await retryTransaction(async (tx) => {
+      await writeEvent(tx)
+      if (++attempts === 1) {
+        dataApi.lose('commit', 'response')
+      }
+      await finish(tx.commit())
+    }).then(
+      () => 'returned',
+      (error: unknown) => (error as { kind?: string }).kind,
+    )
 
     expect(outcome).toBe(expectedOutcome)
     expect(await database.storedBy(id)).toEqual(['event'])
@@ -237,7 +145,7 @@ describe('database.transaction', () => {
   it("retries if the callback's own commit is proven to have failed", async () => {
     let attempts = 0
 
-    await dataApi.transaction(async (tx) => {
+    await retryTransaction(async (tx) => {
       await writeEvent(tx)
       if (++attempts === 1) {
         dataApi.lose('commit', 'transaction')
@@ -248,68 +156,17 @@ describe('database.transaction', () => {
     expect(attempts).toBe(2)
     expect(await database.storedBy(id)).toEqual(['event'])
   })
-
-  it('succeeds if a helper commits last and the response to the final commit is lost', async () => {
-    await dataApi.transaction(async (tx) => {
-      await writeEvent(tx)
-      await sendAll(dataApi, tx, ['BEGIN', insertRow(), 'COMMIT'])
-      dataApi.lose('commit', 'response')
-    })
-
-    expect(await database.storedBy(id)).toEqual(['row', 'event'])
-  })
-
-  it("doesn't accept an event that was committed early as proof of later changes", async () => {
-    const committed = dataApi.transaction(async (tx) => {
-      await writeEvent(tx)
-      await sendAll(dataApi, tx, ['COMMIT', 'BEGIN', insertRow()])
-      dataApi.lose('commit', 'transaction')
-    })
-
-    await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
-    expect(await database.storedBy(id)).toEqual(['event'])
-  })
 })
 
-describe('a nested ROLLBACK', () => {
-  const dryRun = () => ['BEGIN', insertRow(), 'ROLLBACK']
+it('database.execute rejects BEGIN and accepts DDL', async () => {
+  const client = createDataApiDatabase(clientOptions)
 
-  it.runIf(!isMysql).for([dataApi, joined])('fails if it discards earlier changes, with $name', async (driver) => {
-    const committed = driver.transaction((tx) =>
-      driver.inbox.once(tx, `a/${id}`, () => sendAll(driver, tx, [insertRow(), ...dryRun()])),
-    )
-
-    await expect(committed).rejects.toThrow('ROLLBACK also discarded the changes made before the nested BEGIN')
-    expect(await database.storedBy(id)).toEqual([])
-  })
-
-  it("doesn't replace the error that two nested helpers roll back for", async () => {
-    const committed = dataApi.transaction(async (tx) => {
-      await sendAll(dataApi, tx, ['BEGIN', insertRow(), 'BEGIN', 'ROLLBACK', 'ROLLBACK'])
-      throw new Error('own')
-    })
-
-    await expect(committed).rejects.toThrow('own')
-    // On MySQL, the second BEGIN commits.
-    expect(await database.storedBy(id)).toEqual(isMysql ? ['row'] : [])
-  })
-
-  it('only warns if there are no earlier changes', async () => {
-    await dataApi.transaction((tx) => sendAll(dataApi, tx, ['SELECT 1', ...dryRun()]))
-
-    expect(await database.storedBy(id)).toEqual([])
-    expect(warnings).toEqual([EARLY_END])
-  })
+  await expect(client.execute({ sql: 'BEGIN', repeatable: false })).rejects.toThrow('use database.transaction')
+  await expect(client.execute({ sql: DDL, repeatable: false })).resolves.toMatchObject({ rows: [] })
 })
 
-it('database.execute warns about BEGIN', async () => {
-  await createDataApiDatabase(clientOptions).execute({ sql: 'BEGIN', repeatable: false })
+it('the client that runs migrations can commit early', async () => {
+  await createOperatorDatabase(clientOptions).transaction((tx) => sendAll(dataApi, tx, [insertRow(), 'COMMIT']))
 
-  expect(warnings).toEqual([expect.stringContaining('BEGIN does not start a transaction')])
-})
-
-it("the client that runs migrations doesn't warn when it commits early", async () => {
-  await createOperatorDatabase(clientOptions).transaction((tx) => tx.execute('COMMIT'))
-
-  expect(warnings).toEqual([])
+  expect(await database.storedBy(id)).toEqual(['row'])
 })

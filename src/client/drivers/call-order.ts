@@ -1,5 +1,6 @@
 // Keeps a Data API transaction's calls in order while one of them is retried. Otherwise, a statement could run after
 // the rollback to its savepoint, and be committed.
+import { SqlError } from '../../core/model/errors.js'
 import type { Call } from '../../db/data-api/middleware.js'
 import { undoesChanges } from '../../db/data-api/statement-kind.js'
 import { systemClock } from '../../db/shared/system-clock.js'
@@ -13,30 +14,42 @@ export const rollsBack = (commandName: string | undefined, sql = ''): boolean =>
 
 /** A call's place among the calls in progress in its transaction. */
 export class Turn {
-  /** Resolves when the call can be sent. */
-  readonly ready: Promise<unknown>
+  readonly #ready: Promise<unknown>
   readonly #finished: Promise<void>
   readonly #isRollback: boolean
   #resolveFinished!: () => void
   #holdsLaterCalls: boolean
+  /** Set once a later call rolls back the transaction or a savepoint. */
+  #isUndone = false
   /** Set if the call must not be retried. Resolves when the call that overtook it is no longer running. */
   #overtaken: Promise<void> | undefined
 
   constructor(earlierTurns: readonly Turn[], isRollback: boolean, sql: string) {
     const mustWait = !isRollback && earlierTurns.some((turn) => turn.#holdsLaterCalls)
-    this.ready = Promise.all(mustWait ? earlierTurns.map((turn) => turn.#finished) : [])
+    this.#ready = Promise.all(mustWait ? earlierTurns.map((turn) => turn.#finished) : [])
     this.#finished = new Promise((resolve) => (this.#resolveFinished = resolve))
     this.#isRollback = isRollback
     this.#holdsLaterCalls = mustWait
 
+    const isUndoing = isRollback || (earlierTurns.length > 0 && undoesChanges(sql))
     // A rollback also undoes later statements, so only another rollback stops its retries.
     for (const turn of earlierTurns.filter((earlier) => isRollback || !earlier.#isRollback)) {
+      // If the earlier call succeeded, its caller could send the savepoint's next statement after this one.
+      turn.#isUndone ||= isUndoing && !turn.#isRollback
       if (!mustWait) {
         turn.#overtaken = this.#finished
-      } else if (undoesChanges(sql)) {
-        // If the retry succeeded, its caller could send the savepoint's next statement after this one.
+      } else if (isUndoing) {
         turn.#overtaken ??= Promise.resolve()
       }
+    }
+  }
+
+  /** Waits until the call can be sent. Throws if a rollback has been queued behind it. */
+  async waitToSend(): Promise<void> {
+    await this.#ready
+    if (this.#isUndone) {
+      const message = 'the call was not sent because a later call rolls it back: await each call before you roll back'
+      throw new SqlError('not-executed', message, { errorName: 'CallRolledBack' })
     }
   }
 

@@ -70,7 +70,10 @@ interface SqlErrorDetails extends CauseOptions {
   readonly errorNumber?: number | undefined
 }
 
-/** Thrown when a SQL statement fails. The error never includes parameter values. */
+/**
+ * Thrown when a SQL statement fails. The error omits the statement's parameters and the values in common database
+ * messages, but other messages, such as one that a trigger raises, can still quote a value.
+ */
 export class SqlError extends OutboxError {
   /** The `name` of its instances. */
   static override readonly name: string = 'SqlError'

@@ -57,7 +57,7 @@ const placeOrder = (event: NewEvent, maxAttempts: number, setting = ''): Promise
         await tx.execute(setting)
       }
       await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
-      return outbox.write(tx, [event])
+      return outbox.write(tx, [event], { onDuplicate: 'skip' })
     },
     { maxAttempts },
   )
@@ -195,12 +195,15 @@ describe('transaction() when another transaction has locked the ordering key', (
 
   test('retries until the lock is released', async () => {
     const holder = await hold()
-    await service.database.transaction(async (tx) => {
-      if (countTransactions() === 2) {
-        await holder.query('COMMIT')
-      }
-      await outbox.write(tx, [keyedEvent])
-    })
+    await service.database.transaction(
+      async (tx) => {
+        if (countTransactions() === 2) {
+          await holder.query('COMMIT')
+        }
+        await outbox.write(tx, [keyedEvent])
+      },
+      { maxAttempts: 3 },
+    )
     expect(countTransactions()).toBe(2)
 
     const types = await service.server.db.query<{ event_type: string }>(
@@ -211,7 +214,7 @@ describe('transaction() when another transaction has locked the ordering key', (
 
   test('fails without writing if every attempt times out', async () => {
     const holder = await hold()
-    const placed = service.database.transaction((tx) => outbox.write(tx, [keyedEvent]))
+    const placed = service.database.transaction((tx) => outbox.write(tx, [keyedEvent]), { maxAttempts: 3 })
     await expect(placed).rejects.toMatchObject({ kind: 'rolled-back', sqlState: '55P03' })
     expect(countTransactions()).toBe(3)
 

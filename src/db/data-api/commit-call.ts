@@ -1,0 +1,28 @@
+// Tracks the calls of `tx.commit` that come from a callback or handler instead of the transaction's owner.
+import type { SqlError } from '../../core/model/errors.js'
+import type { DataApiTransaction } from './transaction.js'
+
+export interface CommitCall {
+  /** The number of running inbox handlers, which must not commit. */
+  runningHandlers: number
+  isConfirmed: boolean
+  /** Set if the call failed after it was sent, so it might have taken effect. */
+  failure?: { readonly error: SqlError; readonly sentAtMs: number }
+}
+
+/** Also keyed by the error that aborted the transaction because that's all a user's wrapper passes through. */
+export const commitCalls: WeakMap<DataApiTransaction | SqlError, CommitCall> = new WeakMap()
+
+export const findCommitCall = (tx: DataApiTransaction): CommitCall | undefined =>
+  commitCalls.get(tx) ?? commitCalls.get(tx.lostBy() ?? tx)
+
+/** Aborts the transaction if `work` calls `commit`. Has no effect on a stub or a wrapper. */
+export async function withoutCommit<Value>(tx: DataApiTransaction, work: () => Promise<Value>): Promise<Value> {
+  const commitCall = commitCalls.get(tx) ?? { runningHandlers: 0 }
+  commitCall.runningHandlers++
+  try {
+    return await work()
+  } finally {
+    commitCall.runningHandlers--
+  }
+}
