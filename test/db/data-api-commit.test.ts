@@ -67,9 +67,10 @@ const joinedTo =
     await owner.send(new CommitTransactionCommand({ ...target, transactionId }))
   }
 
+const drizzleOutbox = createDrizzleOutbox()
 const withDrizzle: Transact = (work) =>
   drizzle(client, target).transaction((tx) =>
-    work({ send: async (sql) => tx.execute(sql), write: (events) => createDrizzleOutbox().write(tx, events) }),
+    work({ send: async (sql) => tx.execute(sql), write: (events) => drizzleOutbox.write(tx, events) }),
   )
 
 const withSecondClient: Transact = (work) =>
