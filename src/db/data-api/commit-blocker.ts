@@ -115,6 +115,11 @@ export function shareBlocker(transactionId: string, blocker: CommitBlocker): Com
   return blocker
 }
 
+/** Fails the commit of a transaction if `createRdsDataClient()` sends it. Makes no call, so it can't be throttled. */
+export function blockCommit(transactionId: string, error: unknown): void {
+  findSharedBlocker(transactionId)?.block(error)
+}
+
 export function forgetBlocker(transactionId: string): void {
   blockers.delete(transactionId)
 }
