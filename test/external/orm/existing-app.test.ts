@@ -25,9 +25,11 @@ const [mockTest = ''] = blocksBelow(GUIDE, '## Test with a mocked client', 'ts')
 const APP_TABLES = `
   CREATE TABLE orders (id integer PRIMARY KEY, sku text NOT NULL);
   CREATE TABLE stock (sku text PRIMARY KEY, reserved integer NOT NULL);
-  INSERT INTO stock VALUES ('book', 0);
+  CREATE TABLE holds (id integer PRIMARY KEY, sku text NOT NULL);
+  INSERT INTO stock VALUES ('book', 0), ('pen', 0);
   GRANT SELECT, INSERT ON orders TO shop_orders;
-  GRANT SELECT, UPDATE ON stock TO shop_stock;`
+  GRANT SELECT, UPDATE ON stock TO shop_stock;
+  GRANT SELECT, INSERT ON holds TO shop_stock;`
 
 async function applyMigration(database: FreshDatabase): Promise<void> {
   const master = await database.connect('master')
@@ -81,7 +83,7 @@ describe.each([
 
     expect(await handler(batch)).toEqual({ batchItemFailures: [] })
     expect(await handler(batch)).toEqual({ batchItemFailures: [] })
-    expect(await prisma.stock.findMany()).toEqual([{ sku: 'book', reserved: 1 }])
+    expect(await prisma.stock.findMany({ where: { sku: 'book' } })).toEqual([{ sku: 'book', reserved: 1 }])
   })
 
   test('it also applies to a second, empty database', async () => {
@@ -91,11 +93,24 @@ describe.each([
     expect(await consumer.query('SELECT FROM outbox.inbox_events')).toMatchObject({ rowCount: 0 })
   })
 
-  test("a handler can outlast Prisma's transaction timeout", async () => {
+  test("a nested write that waits for a lock beyond Prisma's transaction timeout is applied once", async () => {
     const prisma = await connect(database.url('shop_stock'), { transactionOptions: { timeout: 200 } })
-    const handler = sqsHandler(createInbox({ consumer: 'slow', database: prisma }), { OrderPlaced: () => sleep(500) })
+    const inbox = createInbox({ consumer: 'slow', database: prisma })
+    const data = { reserved: { increment: 1 }, holds: { create: { id: 1 } } }
+    const deliver = () => inbox.handle('nested', (tx) => tx.stock.update({ where: { sku: 'pen' }, data }))
+    const rival = await database.connect('master')
+    await rival.query('BEGIN; SELECT FROM stock FOR UPDATE')
 
-    expect(await handler(sqsEvent([{ eventType: 'OrderPlaced', payload: {} }]))).toEqual({ batchItemFailures: [] })
+    const [first] = await Promise.all([deliver(), sleep(1_000).then(() => rival.query('ROLLBACK'))])
+    const second = await deliver()
+
+    expect(first.handled).toBe(true)
+    expect(second.handled).toBe(false)
+    expect(await prisma.stock.findUnique({ where: { sku: 'pen' }, include: { holds: true } })).toEqual({
+      sku: 'pen',
+      reserved: 1,
+      holds: [{ id: 1, sku: 'pen' }],
+    })
   })
 })
 
