@@ -26,7 +26,7 @@ const pool = isMysql
 afterAll(() => pool.end())
 
 const effect = () => Promise.resolve()
-const handle = (consumer: string | undefined, id: string) =>
+const handle = (consumer: string, id: string) =>
   pool instanceof pg.Pool
     ? onPg.createInbox({ consumer, database: pool }).handle(id, effect)
     : onMysql.createInbox({ consumer, database: pool }).handle(id, effect)
@@ -69,14 +69,6 @@ test('deleting an inbox record as shown in the runbook lets one consumer handle 
     { handled: true },
     { handled: false },
   ])
-})
-
-test("the runbook's inbox row without a consumer name makes an unnamed consumer skip the event", async () => {
-  const [id = ''] = await rig.write('InvoiceSent')
-  const row = rig.engine === 'mysql' ? `(event_id, call_id) VALUES ('${id}', '')` : `(event_id) VALUES ('${id}')`
-  await rig.query(`INSERT INTO outbox.inbox ${row}`)
-
-  expect(await handle(undefined, id)).toMatchObject({ handled: false })
 })
 
 test("repeating the guide's copy makes the new consumer skip only the moved events that the old one handled", async () => {

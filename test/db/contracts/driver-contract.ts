@@ -9,6 +9,7 @@ import {
   type Outbox,
   type OutboxOptions,
   type PrunableInbox,
+  type WriteOptions,
 } from '../../../src/client/drivers/exports.js'
 import type { EraseOptions } from '../../../src/client/erasure/erase-events.js'
 import type { ServedDataApi } from '../../support/database/data-api.js'
@@ -72,10 +73,10 @@ export function describeDriver<Tx>(
       outbox = driver.createOutbox()
       inbox = driver.createInbox()
     })
-    const placeOrder = (id: number, events: readonly NewEvent[] = [orderCreated(id)]) =>
+    const placeOrder = (id: number, events: readonly NewEvent[] = [orderCreated(id)], options?: WriteOptions) =>
       driver.transaction(async (tx) => {
         await driver.run(tx, insertOrderSql(id))
-        return outbox.write(tx, events)
+        return outbox.write(tx, events, options)
       })
 
     test('a Uint8Array payload is stored as base64', async () => {
@@ -131,19 +132,21 @@ export function describeDriver<Tx>(
       expect([await count('orders'), await count('outbox.events'), await count('outbox.queue')]).toEqual([0, 0, 0])
     })
 
-    test("a duplicate idempotency key returns the first event's ID without aborting the transaction", async () => {
+    test("a duplicate idempotency key returns the first event's ID without aborting the transaction if onDuplicate is skip", async () => {
       const [first] = await placeOrder(1, [orderCreated(1, { idempotencyKey: 'payment-7' })])
-      expect(await placeOrder(2, [orderCreated(2, { idempotencyKey: 'payment-7' })])).toEqual([first])
+      expect(await placeOrder(2, [orderCreated(2, { idempotencyKey: 'payment-7' })], { onDuplicate: 'skip' })).toEqual([
+        first,
+      ])
       expect([await count('orders'), await count('outbox.events')]).toEqual([2, 1])
     })
 
-    test('only one of five concurrent copies of a request commits if onDuplicate is throw', async () => {
+    test('only one of five concurrent copies of a request commits', async () => {
       // Use a new key. On MySQL, concurrent writers can deadlock on the key of an event that `clear` deleted.
       const events = [orderCreated(1), orderCreated(2, { idempotencyKey: randomUUID() })]
       const request = (orderId: number) =>
         driver.transaction(async (tx) => {
           await driver.run(tx, insertOrderSql(orderId))
-          return outbox.write(tx, events, { onDuplicate: 'throw' })
+          return outbox.write(tx, events)
         })
 
       const results = await Promise.allSettled([1, 2, 3, 4, 5].map(request))
@@ -304,7 +307,6 @@ export function describeDriver<Tx>(
       await inbox.handle('e1', (tx) =>
         writeWithoutAwait(tx, [orderCreated(1), orderCreated(2, { idempotencyKey: 'k' })]),
       )
-      await inbox.handle('e2', (tx) => outbox.write(tx, [orderCreated(1, { eventType: '' })]).catch(() => undefined))
       const misconfigured = driver.createOutbox({ schema: 'elsewhere' })
 
       const failing = inbox.handle('e3', (tx) =>
@@ -312,7 +314,7 @@ export function describeDriver<Tx>(
       )
 
       await expect(failing).rejects.toBeInstanceOf(Error)
-      expect([await count('outbox.events'), await count('outbox.inbox_events')]).toEqual([2, 2])
+      expect([await count('outbox.events'), await count('outbox.inbox_events')]).toEqual([2, 1])
     })
 
     test('only one of several concurrent consumers handles an event', async () => {
@@ -349,8 +351,7 @@ export function describeDriver<Tx>(
         expect(await count('outbox.events')).toBe(2)
 
         const owningInbox = variant.createInbox({ consumer: 'stock', ownsUnnamedInbox: true })
-        const deliver = async () =>
-          (await owningInbox.handle('e1', () => Promise.resolve(), { queueArn: 'stock' })).handled
+        const deliver = async () => (await owningInbox.handle('e1', () => Promise.resolve())).handled
         expect([await deliver(), await deliver()]).toEqual([true, false])
 
         await database.query("UPDATE outbox.inbox_events SET handled_at = '2020-01-01'")
