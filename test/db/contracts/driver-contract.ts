@@ -346,7 +346,9 @@ export function describeDriver<Tx>(
       'the writer and inbox read query results correctly with %s',
       async ([, variant]) => {
         const write = () =>
-          variant.transaction(async (tx) => ({ ids: await variant.createOutbox().write(tx, keyedEvents) }))
+          variant.transaction(async (tx) => ({
+            ids: await variant.createOutbox().write(tx, keyedEvents, { onDuplicate: 'skip' }),
+          }))
         expect(await write()).toEqual(await write())
         expect(await count('outbox.events')).toBe(2)
 
