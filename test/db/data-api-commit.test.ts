@@ -3,8 +3,8 @@ import {
   BeginTransactionCommand,
   CommitTransactionCommand,
   ExecuteStatementCommand,
+  RDSDataClient,
   RollbackTransactionCommand,
-  type RDSDataClient,
 } from '@aws-sdk/client-rds-data'
 import { drizzle } from 'drizzle-orm/aws-data-api/pg'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
@@ -16,6 +16,7 @@ import {
   type NewEvent,
 } from '../../src/client/drivers/data-api.js'
 import { createOutbox as createDrizzleOutbox } from '../../src/client/drivers/drizzle.js'
+import type { FaultRule } from '../support/database/data-api.js'
 import { EXISTING_KEY, PlanDatabase } from '../support/library/database.js'
 import { createFastClock } from '../support/library/drivers.js'
 
@@ -67,11 +68,13 @@ const joinedTo =
     await owner.send(new CommitTransactionCommand({ ...target, transactionId }))
   }
 
-const drizzleOutbox = createDrizzleOutbox()
-const withDrizzle: Transact = (work) =>
-  drizzle(client, target).transaction((tx) =>
-    work({ send: async (sql) => tx.execute(sql), write: (events) => drizzleOutbox.write(tx, events) }),
-  )
+/** A new writer doesn't know the engine yet. */
+const withDrizzle =
+  (sender: RDSDataClient): Transact =>
+  (work) =>
+    drizzle(sender, target).transaction((tx) =>
+      work({ send: async (sql) => tx.execute(sql), write: (events) => createDrizzleOutbox().write(tx, events) }),
+    )
 
 const withSecondClient: Transact = (work) =>
   database.transaction((tx) => work({ ...toSession(tx), send: sendWith(client, tx.transactionId) }))
@@ -82,7 +85,7 @@ const clientTransactions: [string, Transact][] = [
   ['a transaction shared with createRdsDataClient()', withSecondClient],
 ]
 if (!isMysql) {
-  clientTransactions.push(['Drizzle on createRdsDataClient()', withDrizzle])
+  clientTransactions.push(['Drizzle on createRdsDataClient()', withDrizzle(client)])
 }
 
 const transactions: [string, Transact][] = [
@@ -186,6 +189,25 @@ describe.each(transactions)('%s', (_, transact) => {
     await transact((session) => session.write([buildEvent()]))
 
     expect(await server.storedBy(id)).toEqual(['event'])
+  })
+})
+
+describe.runIf(!isMysql)('Drizzle on a plain SDK client', () => {
+  const plainClient = new RDSDataClient({ ...api.clientConfig, maxAttempts: 1 })
+  afterAll(() => plainClient.destroy())
+
+  it.for<[string, FaultRule['fault']]>([
+    ['is throttled', THROTTLED],
+    ['fails in the database', { kind: 'error', name: 'DatabaseErrorException', message: 'SQLState: 55P03' }],
+  ])('fails and stores nothing if a caught write %s', async ([, fault]) => {
+    const committed = withDrizzle(plainClient)(async (session) => {
+      await session.send(insertRow())
+      api.inject({ operation: 'Execute', times: Infinity, fault })
+      await session.write([buildEvent()]).catch(ignore)
+    })
+
+    await expect(committed).rejects.toThrow(/./)
+    expect(await server.storedBy(id)).toEqual([])
   })
 })
 

@@ -1,10 +1,9 @@
 // Keeps a service's Data API client from committing a transaction that was aborted or is missing its events.
-import { RollbackTransactionCommand, type RDSDataClient } from '@aws-sdk/client-rds-data'
+// Don't import the SDK here because `/drizzle` uses this file.
 import { SqlError } from '../../core/model/errors.js'
 import type { Target } from '../../db/data-api/advice.js'
-import { classifyFailure } from '../../db/data-api/classify.js'
 import { CommitBlocker, findSharedBlocker, forgetBlocker, shareBlocker } from '../../db/data-api/commit-blocker.js'
-import { OWN_CALL, type Call, type Middleware } from '../../db/data-api/middleware.js'
+import { addMiddlewareOnce, OWN_CALL, type Call, type Middleware } from '../../db/data-api/middleware.js'
 import { FAILED_WRITE } from '../../store/shared/failed-write.js'
 import { rollsBack } from './call-order.js'
 
@@ -15,7 +14,29 @@ interface BeginResponse {
   readonly output?: { readonly transactionId?: string }
 }
 
-export function createCommitMiddleware(client: RDSDataClient): Middleware {
+/** What `createRdsDataClient()` adds. Without these, only a failed write blocks the commit. */
+interface SdkHooks {
+  readonly classify?: (error: unknown, target: Target) => SqlError
+  readonly rollBack?: (input: Omit<Target, 'database'> & { readonly transactionId: string }) => Promise<unknown>
+}
+
+export function guardCommits(client: unknown, hooks: SdkHooks = {}): void {
+  addMiddlewareOnce(client, { name: 'commit', step: 'finalizeRequest' }, () => createCommitMiddleware(hooks))
+}
+
+/**
+ * Makes a client's commit throw `error` unless it first rolls back to a savepoint. This sends nothing, so it works even
+ * while every call is throttled.
+ */
+export function blockDataApiCommit(client: unknown, transactionId: string, error: unknown): void {
+  guardCommits(client)
+  resolveBlocker(transactionId).block(error)
+}
+
+const resolveBlocker = (transactionId: string): CommitBlocker =>
+  findSharedBlocker(transactionId) ?? shareBlocker(transactionId, new CommitBlocker({ isEnforced: false }))
+
+function createCommitMiddleware(hooks: SdkHooks): Middleware {
   return (next, { commandName }) =>
     async (call) => {
       const send: Send = () => next(call)
@@ -33,11 +54,11 @@ export function createCommitMiddleware(client: RDSDataClient): Middleware {
       const input = call.input as TransactionInput
       switch (commandName) {
         case 'CommitTransactionCommand':
-          return commit(client, input, send)
+          return commit(input, send, hooks)
         case 'RollbackTransactionCommand':
           return rollBack(input, send)
         default:
-          return rollsBack(commandName, input.sql) ? send() : execute(input, send)
+          return rollsBack(commandName, input.sql) ? send() : execute(input, send, hooks)
       }
     }
 }
@@ -51,21 +72,20 @@ async function begin(send: Send): Promise<unknown> {
   return response
 }
 
-function execute(input: TransactionInput, send: Send): Promise<unknown> {
+function execute(input: TransactionInput, send: Send, { classify }: SdkHooks): Promise<unknown> {
   const { transactionId, sql = '' } = input
-  const blocker =
-    findSharedBlocker(transactionId) ?? shareBlocker(transactionId, new CommitBlocker({ isEnforced: false }))
+  const blocker = resolveBlocker(transactionId)
 
-  // The writer sends this statement through the service's library. Don't depend on it, because it can be throttled.
+  // After a failed write, the writer sends this statement through libraries that hide their client. It can be throttled.
   if (sql.startsWith('DECLARE ') && sql.includes(FAILED_WRITE)) {
     blocker.block(new SqlError('permanent', FAILED_WRITE, { errorName: 'TransactionAborted' }))
   }
 
   blocker.checkStatement(sql)
-  return blocker.watch(sql, send, (error) => classifyFailure(error, input).error)
+  return blocker.watch(sql, send, classify && ((error) => classify(error, input)))
 }
 
-async function commit(client: RDSDataClient, input: TransactionInput, send: Send): Promise<unknown> {
+async function commit(input: TransactionInput, send: Send, hooks: SdkHooks): Promise<unknown> {
   const { resourceArn, secretArn, transactionId } = input
   const blocker = findSharedBlocker(transactionId)
   const block = blocker?.findBlock()
@@ -76,10 +96,11 @@ async function commit(client: RDSDataClient, input: TransactionInput, send: Send
   }
 
   // Release the locks because not every caller rolls back after a failed commit.
-  const rollback = new RollbackTransactionCommand({ resourceArn, secretArn, transactionId })
-  await client.send(rollback).catch(() => undefined)
-  blocker.wasRolledBackAtCommit = true
-  shareBlocker(transactionId, blocker)
+  if (hooks.rollBack !== undefined) {
+    await hooks.rollBack({ resourceArn, secretArn, transactionId }).catch(() => undefined)
+    blocker.wasRolledBackAtCommit = true
+    shareBlocker(transactionId, blocker)
+  }
   throw block.error
 }
 

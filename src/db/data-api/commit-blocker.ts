@@ -84,7 +84,7 @@ export class CommitBlocker {
   #noteFailure(sql: string, failure: SqlError): void {
     const { kind, sqlState, errorNumber } = failure
     const error = toTransactionLostError(failure, "the transaction can't commit because a statement failed")
-    const isPostgresError = sqlState !== undefined && errorNumber === undefined
+    const isPostgresError = sqlState !== undefined && (errorNumber ?? 0) === 0
 
     if (MYSQL_ROLLBACK_ERRORS.includes(errorNumber)) {
       this.#mysqlRollback ??= { error }
@@ -113,11 +113,6 @@ export function shareBlocker(transactionId: string, blocker: CommitBlocker): Com
     blockers.delete(oldestId)
   }
   return blocker
-}
-
-/** Fails the commit of a transaction if `createRdsDataClient()` sends it. Makes no call, so it can't be throttled. */
-export function blockCommit(transactionId: string, error: unknown): void {
-  findSharedBlocker(transactionId)?.block(error)
 }
 
 export function forgetBlocker(transactionId: string): void {
