@@ -73,13 +73,16 @@ test.runIf(isMysql)(
     await runOutsideTransaction('CREATE PROCEDURE undo_part() ROLLBACK TO part')
     onTestFinished(() => dataApi.stopLosing())
 
-    const committed = dataApi.transaction(async (tx) => {
-      await tx.execute(insertRow(id))
-      await tx.execute('CALL begin_part()')
-      await dataApi.outbox.write(tx, buildEvents(id))
-      await tx.execute('CALL undo_part()')
-      dataApi.lose('commit', 'response')
-    })
+    const committed = dataApi.transaction(
+      async (tx) => {
+        await tx.execute(insertRow(id))
+        await tx.execute('CALL begin_part()')
+        await dataApi.outbox.write(tx, buildEvents(id))
+        await tx.execute('CALL undo_part()')
+        dataApi.lose('commit', 'response')
+      },
+      { maxAttempts: 3 },
+    )
 
     await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(await database.storedBy(id)).toEqual(['row'])
@@ -99,14 +102,17 @@ test.for([
     let attempts = 0
     onTestFinished(() => dataApi.stopLosing())
 
-    await dataApi.transaction(async (tx) => {
-      await tx.execute(before)
-      await dataApi.outbox.write(tx, buildEvents(id))
-      await tx.execute(after)
-      if (++attempts === 1) {
-        dataApi.lose('commit', 'transaction')
-      }
-    })
+    await dataApi.transaction(
+      async (tx) => {
+        await tx.execute(before)
+        await dataApi.outbox.write(tx, buildEvents(id))
+        await tx.execute(after)
+        if (++attempts === 1) {
+          dataApi.lose('commit', 'transaction')
+        }
+      },
+      { maxAttempts: 3 },
+    )
 
     expect([attempts, await database.storedBy(id)]).toEqual([2, ['event']])
   },
@@ -261,7 +267,7 @@ test.for(['response', 'transaction'] as const)(
     onTestFinished(() => dataApi.stopLosing())
     dataApi.lose('commit', loss)
 
-    await wrapped.transaction((tx) => dataApi.outbox.write(tx, buildEvents(id)))
+    await wrapped.transaction((tx) => dataApi.outbox.write(tx, buildEvents(id)), { maxAttempts: 3 })
 
     expect(await database.storedBy(id)).toEqual(['event'])
   },

@@ -142,9 +142,7 @@ describe("the writer's size limits", () => {
     await expect(service.database.transaction((tx) => outbox.write(tx, events))).rejects.toMatchObject({
       code: 'InvalidEvent',
       field: 'payload',
-      message: expect.stringMatching(
-        /^payload must be at most 1000000 bytes, not 1000004: store the data elsewhere/,
-      ) as string,
+      message: expect.stringMatching(/^payload must be at most 1000000 bytes: store the data elsewhere/) as string,
     })
     expect(service.server.requests.filter(({ operation }) => operation === 'Execute')).toEqual([])
   })
@@ -153,7 +151,7 @@ describe("the writer's size limits", () => {
     const large = { eventType: 'Large', payload: { text: 'x'.repeat(900_000) } }
     await expect(
       service.database.transaction((tx) => outbox.write(tx, [large, large, large, large, large])),
-    ).rejects.toThrow(/the request is at least \d+ bytes, which exceeds the RDS Data API limit of \d+/)
+    ).rejects.toThrow('limit of 4 MiB through the RDS Data API')
     expect((await service.database.transaction((tx) => outbox.write(tx, [large, large, large, large]))).length).toBe(4)
   })
 })

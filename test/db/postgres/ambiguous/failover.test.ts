@@ -108,10 +108,13 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
         const id = randomUUID()
         rig.api.inject({ ...rule, fault })
 
-        const ids = await database.transaction(async (tx) => {
-          await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
-          return outbox.write(tx, [{ eventType: 'OrderCreated', orderingKey: id, payload: { id } }])
-        })
+        const ids = await database.transaction(
+          async (tx) => {
+            await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
+            return outbox.write(tx, [{ eventType: 'OrderCreated', orderingKey: id, payload: { id } }])
+          },
+          { maxAttempts: 3 },
+        )
         expect(await rig.api.db.query('SELECT id FROM orders')).toEqual([{ id }])
         expect(await rig.api.db.query('SELECT id FROM outbox.events')).toEqual(ids.map((event) => ({ id: event })))
 
@@ -137,10 +140,13 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
     }
 
     rig.api.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply', meanwhile } })
-    const placed = delayedDatabase.transaction(async (tx) => {
-      await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id: randomUUID() })
-      return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
-    })
+    const placed = delayedDatabase.transaction(
+      async (tx) => {
+        await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id: randomUUID() })
+        return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
+      },
+      { maxAttempts: 3 },
+    )
 
     await expect(placed).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(await rig.api.db.query('SELECT 1 AS n FROM orders')).toEqual([{ n: 1 }])
@@ -191,13 +197,16 @@ describe("a PostgreSQL crash during a writer's transaction", () => {
     }
 
     rig.api.inject({ operation: 'CommitTransaction', fault: { kind: 'reset', meanwhile } })
-    const placed = database.transaction(async (tx) => {
-      await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
-      if (writerXid === 0) {
-        writerXid = Number((await tx.execute('SELECT CAST(pg_current_xact_id() AS text) AS xid')).rows[0]?.['xid'])
-      }
-      return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
-    })
+    const placed = database.transaction(
+      async (tx) => {
+        await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
+        if (writerXid === 0) {
+          writerXid = Number((await tx.execute('SELECT CAST(pg_current_xact_id() AS text) AS xid')).rows[0]?.['xid'])
+        }
+        return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
+      },
+      { maxAttempts: 3 },
+    )
     const ids = await placed.catch((error: unknown) => error)
     return { id, ids, isReused: laterXids.includes(writerXid) }
   }

@@ -25,14 +25,17 @@ afterEach(async () => {
 })
 
 const placeOrder = (database: DataApiDatabase = service.database, pause: () => unknown = () => undefined) =>
-  database.transaction(async (tx) => {
-    await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
-    await pause()
-    return outbox.write(tx, [
-      { eventType: 'OrderCreated', orderingKey: 'order-1', payload: { orderId: 1 } },
-      { eventType: 'OrderPaid', orderingKey: 'order-1', payload: { orderId: 1 } },
-    ])
-  })
+  database.transaction(
+    async (tx) => {
+      await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
+      await pause()
+      return outbox.write(tx, [
+        { eventType: 'OrderCreated', orderingKey: 'order-1', payload: { orderId: 1 } },
+        { eventType: 'OrderPaid', orderingKey: 'order-1', payload: { orderId: 1 } },
+      ])
+    },
+    { maxAttempts: 3 },
+  )
 /** Returns a database that gives up after 500 ms of backoff, excluding server time. */
 function openWithShortDeadline(): DataApiDatabase {
   const { client, resourceArn, secretArn, server } = service
@@ -102,7 +105,9 @@ test('each event is stored once if both the insert and the commit are silently s
 
 test('a commit that is sent twice is reported as ambiguous if the transaction wrote no events', async () => {
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
-  const placed = service.database.transaction((tx) => tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 }))
+  const placed = service.database.transaction((tx) => tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 }), {
+    maxAttempts: 3,
+  })
 
   await expect(placed).rejects.toMatchObject({ kind: 'ambiguous' })
   expect(countTransactions()).toBe(1)
@@ -178,13 +183,16 @@ describe('a transaction that the database has ended', () => {
 
   test('is retried from the start after a statement timeout', async () => {
     let tries = 0
-    const placed = service.database.transaction(async (tx) => {
-      await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
-      if (++tries === 1) {
-        await tx.execute('SELECT CAST(pg_sleep(60) AS text)')
-      }
-      return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
-    })
+    const placed = service.database.transaction(
+      async (tx) => {
+        await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
+        if (++tries === 1) {
+          await tx.execute('SELECT CAST(pg_sleep(60) AS text)')
+        }
+        return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
+      },
+      { maxAttempts: 3 },
+    )
     await expect.poll(() => sleepingSessions(service.server.db)).toHaveLength(1)
     statementTimers.expire()
     const ids = await placed
@@ -198,10 +206,13 @@ describe('a transaction that the database has ended', () => {
     const fault = { kind: 'error-after', name: 'InternalServerErrorException', status: 500 } as const
     service.server.inject({ operation: 'RollbackTransaction', fault })
 
-    const placed = service.database.transaction(async (tx) => {
-      await outbox.write(tx, [{ eventType: 'OrderCreated', payload: {}, idempotencyKey: 'a' }])
-      await tx.execute(`SELECT repeat('x', 70000)`)
-    })
+    const placed = service.database.transaction(
+      async (tx) => {
+        await outbox.write(tx, [{ eventType: 'OrderCreated', payload: {}, idempotencyKey: 'a' }])
+        await tx.execute(`SELECT repeat('x', 70000)`)
+      },
+      { maxAttempts: 3 },
+    )
 
     await expect(placed).rejects.toMatchObject({ code: 'Sql', kind: 'oversize' })
     expect(service.server.requests.filter(({ operation }) => operation === 'RollbackTransaction')).toHaveLength(1)
