@@ -24,7 +24,9 @@ test('a discarded event can be replaced at one destination using a new idempoten
   await rig.settle('topic', await rig.claim('topic'), failed)
   expect(await rig.act('discard', { destination: 'topic' })).toBe(1)
 
-  expect(await write({ idempotencyKey: 'invoice-7', destination: 'topic' })).toEqual(original)
+  await expect(write({ idempotencyKey: 'invoice-7', destination: 'topic' })).rejects.toMatchObject({
+    eventId: original[0],
+  })
   const replacement = await write({ idempotencyKey: 'invoice-7-corrected', destination: 'topic' })
 
   expect([ids(await rig.claim('topic')), ids(await rig.claim('bus'))]).toEqual([replacement, original])

@@ -32,7 +32,8 @@ it.each([
     const log = vi.fn<(message: string) => void>()
     api.inject({ ...call, fault: { kind: 'drop-reply' } })
 
-    await Promise.all(Array.from({ length: 5 }, () => runExample(log)))
+    // A client repeats a request that failed.
+    await Promise.all(Array.from({ length: 5 }, () => runExample(log).catch(() => runExample(log))))
 
     const eventIds = ids(await rig.claim('bus'))
     expect(eventIds).toHaveLength(1)

@@ -56,13 +56,8 @@ export function describeDataApiService(
       expect(await countOrdersAndEvents()).toEqual([1, 1])
     })
 
-    test("transaction() waits for a running inbox.once callback, but a commit() inside the callback doesn't", async () => {
+    test('transaction() waits for a running inbox.once callback', async () => {
       const inbox = createInbox({ consumer: 'stock', database })
-      const tx = await database.begin()
-      await inbox.once(tx, 'e1', async () => {
-        await tx.execute(insertOrderSql(1))
-        await tx.commit()
-      })
 
       await database.transaction(
         (other) =>
@@ -75,7 +70,7 @@ export function describeDataApiService(
           }),
       )
 
-      expect(await countOrdersAndEvents()).toEqual([2, 0])
+      expect(await countOrdersAndEvents()).toEqual([1, 0])
     })
 
     test('rollback() has no effect if commit() is already in progress', async () => {
@@ -236,7 +231,7 @@ export function describeDataApiService(
         ...event,
         idempotencyKey: String(n).padStart(200, 'k'),
       }))
-      const write = () => database.transaction((tx) => outbox.write(tx, events))
+      const write = () => database.transaction((tx) => outbox.write(tx, events, { onDuplicate: 'skip' }))
       const ids = await write()
 
       expect([new Set(ids).size, await write()]).toEqual([events.length, ids])

@@ -120,11 +120,13 @@ test.for([
   ],
   [
     'a batch that exceeds max_allowed_packet',
-    Array.from({ length: 60 }, () => ({ payload: `["${'x'.repeat(900_000)}"]` })),
-    'max_allowed_packet of 67108864: write fewer',
+    // Escaping and Base64 turn these 27 MB into 72 MB.
+    Array.from({ length: 30 }, () => ({ payload: ['"'.repeat(450_000)] })),
+    'max_allowed_packet of 67108864: split them',
   ],
 ] as const)('outbox.write throws InvalidEvent for %s without closing the connection', async ([, events, message]) => {
   await mysql2Driver(pool).transaction(async (tx) => {
+    await tx.query('SAVEPOINT before_write')
     const written = onMysql2.createOutbox().write(
       tx,
       events.map((event) => ({ eventType: 'A', ...event })),
@@ -133,6 +135,7 @@ test.for([
       code: 'InvalidEvent',
       message: expect.stringContaining(message) as string,
     })
+    await tx.query('ROLLBACK TO before_write')
   })
 })
 

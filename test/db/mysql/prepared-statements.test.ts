@@ -146,7 +146,7 @@ test('MySQL can prepare every statement from outbox.write, the inbox and eraseEv
     createInbox({ database, consumer: 'billing', ownsUnnamedInbox: true }),
   ]) {
     for (const id of ['first', 'first', 'second']) {
-      await inbox.handle({ id }, (tx) => createOutbox().write(tx, repeated))
+      await inbox.handle({ id }, (tx) => createOutbox().write(tx, repeated, { onDuplicate: 'skip' }))
     }
     await expect(inbox.handle({ id: 'failing' }, () => Promise.reject(new Error('no stock')))).rejects.toThrow(
       'no stock',

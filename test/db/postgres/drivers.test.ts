@@ -7,7 +7,7 @@ import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js'
 import { CamelCasePlugin, Kysely, PostgresDialect } from 'kysely'
 import pg from 'pg'
 import postgres from 'postgres'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { createDataApiDatabase } from '../../../src/client/drivers/data-api.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
@@ -183,21 +183,13 @@ function createSdkClient(options: object = {}): RDSDataClient {
   return new RDSDataClient({ ...server.clientConfig, ...options })
 }
 const onDrizzleDataApi = (options?: object) => drizzleDriver(drizzleOnDataApi(createSdkClient(options), target))
-describeDriver('Drizzle with the RDS Data API', server.db, onDrizzleDataApi(), { dataApi: server })
+describeDriver('Drizzle with the RDS Data API', server.db, onDrizzleDataApi({ maxAttempts: 1 }), { dataApi: server })
 
-test("Drizzle's writer warns once about a retrying Data API client and then prevents unsafe retries", async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  const write = (driver: ReturnType<typeof onDrizzleDataApi>) =>
-    driver.transaction((tx) => driver.createOutbox().write(tx, [{ eventType: 'A', payload: {} }]))
-  await write(onDrizzleDataApi({ maxAttempts: 1 }))
-  expect(warn).not.toHaveBeenCalled()
-
+test("Drizzle's writer rejects a retrying Data API client and then prevents unsafe retries", async () => {
   const driver = onDrizzleDataApi({ cacheMiddleware: true })
-  for (const writer of [driver, driver, onDrizzleDataApi()]) {
-    await write(writer)
-  }
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('{ maxAttempts: 1 }'), 'DataApiRetryWarning']])
+
+  const written = driver.transaction((tx) => driver.createOutbox().write(tx, [{ eventType: 'A', payload: {} }]))
+  await expect(written).rejects.toThrow('{ maxAttempts: 1 }')
 
   server.inject({ match: 'SELECT 7', fault: { kind: 'error', name: 'ThrottlingException' } })
   await driver.transaction((tx) => driver.run(tx, 'SELECT 7'))
@@ -211,7 +203,7 @@ test("a Data API client with a custom retry strategy doesn't resend a statement 
   const client = createSdkClient({ maxAttempts: 1, retryStrategy: new ConfiguredRetryStrategy(3, 0) })
   server.requests.length = 0
   server.inject({ match: 'SELECT 9', fault: { kind: 'drop-reply' } })
-  await createDataApiDatabase({ ...target, client }).transaction((tx) => tx.execute('SELECT 9'))
+  await createDataApiDatabase({ ...target, client }).transaction((tx) => tx.execute('SELECT 9'), { maxAttempts: 2 })
   const transactionIds = server.requests
     .filter(({ sql }) => sql === 'SELECT 9')
     .map(({ body }) => body['transactionId'])

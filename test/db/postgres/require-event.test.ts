@@ -63,9 +63,12 @@ const withConnection =
 
 const withDataApi: RunTransaction = (callback) =>
   dataApi.transaction((tx) =>
-    callback({ execute: (sql) => tx.execute(sql), write: (...events) => createDataApiOutbox().write(tx, events) }),
+    callback({
+      execute: (sql) => tx.execute(sql),
+      write: (...events) => createDataApiOutbox().write(tx, events, { onDuplicate: 'skip' }),
+    }),
   )
-const withPg = withConnection((...events) => createPgOutbox().write(service, events))
+const withPg = withConnection((...events) => createPgOutbox().write(service, events, { onDuplicate: 'skip' }))
 const withPlainSql = withConnection(async (...events) => {
   for (const event of events) {
     await service.query(

@@ -10,6 +10,7 @@ const write = (tx: pg.Client, ...keys: string[]): Promise<readonly string[]> =>
   createOutbox().write(
     tx,
     keys.map((idempotencyKey) => ({ eventType: 'A', payload: {}, idempotencyKey })),
+    { onDuplicate: 'skip' },
   )
 
 async function begin(): Promise<pg.Client> {

@@ -6,6 +6,7 @@ import { startServiceDatabase, type ServiceDatabase } from '../../support/databa
 
 let service: ServiceDatabase
 const outbox = createOutbox()
+const SKIP = { onDuplicate: 'skip' } as const
 
 beforeAll(async () => {
   service = await startServiceDatabase()
@@ -28,7 +29,7 @@ const write = (events: readonly NewEvent[], orderId?: number): Promise<readonly 
     if (orderId !== undefined) {
       await insertOrder(tx, orderId)
     }
-    return outbox.write(tx, events)
+    return outbox.write(tx, events, SKIP)
   })
 const readEvents = async (): Promise<{ id: string; payload: string }[]> =>
   service.server.db.query(
@@ -46,7 +47,7 @@ const countWaitingSessions = async (): Promise<number> =>
     )
   ).length
 
-describe('a duplicate idempotency key', () => {
+describe('a skipped duplicate idempotency key', () => {
   test('takes one more Data API call than a new key', async () => {
     await write([event('the first call asks for the engine, too')])
     service.server.requests.length = 0
@@ -70,9 +71,9 @@ describe('a duplicate idempotency key', () => {
 
   test("returns the first event's ID even within the same transaction or write() call", async () => {
     const ids = await service.database.transaction(async (tx) => {
-      const firstIds = await outbox.write(tx, [event('a', 1), event('a', 2)])
+      const firstIds = await outbox.write(tx, [event('a', 1), event('a', 2)], SKIP)
       await insertOrder(tx, 1)
-      return [...firstIds, ...(await outbox.write(tx, [event('a', 3)]))]
+      return [...firstIds, ...(await outbox.write(tx, [event('a', 3)], SKIP))]
     })
     expect(new Set(ids).size).toBe(1)
     expect(await readEvents()).toEqual([{ id: ids[0], payload: '{"orderId":1}' }])
@@ -85,7 +86,7 @@ describe('a duplicate idempotency key', () => {
       new BeginTransactionCommand({ resourceArn, secretArn, database: service.server.database }),
     )
     const ids = await outbox
-      .write(service.database.joinTransaction(transactionId), [event('b', 2), event('a', 3)])
+      .write(service.database.joinTransaction(transactionId), [event('b', 2), event('a', 3)], SKIP)
       .finally(() => client.send(new CommitTransactionCommand({ resourceArn, secretArn, transactionId })))
 
     expect(ids).toEqual([expect.any(String), first])
@@ -149,7 +150,7 @@ describe('concurrent writes with idempotency keys', () => {
         service.database.transaction(
           async (tx) => {
             await insertOrder(tx, id)
-            return outbox.write(tx, id % 2 === 0 ? [event('a', id), event('b', id)] : [event('b', id), event('a', id)])
+            return outbox.write(tx, id % 2 === 0 ? [event('a', id), event('b', id)] : [event('b', id), event('a', id)], SKIP)
           },
           { maxAttempts: 10 },
         ),
@@ -181,7 +182,7 @@ describe('an insert that the SDK silently sends twice', () => {
     )
     try {
       const ids = await service.database.transaction((tx) =>
-        outbox.write(tx, [event(undefined, 1), event('a', 2), event('a', 3)]),
+        outbox.write(tx, [event(undefined, 1), event('a', 2), event('a', 3)], SKIP),
       )
       expect(ids[1]).toBe(ids[2])
       expect((await readEvents()).map(({ id }) => id)).toEqual(ids.slice(0, 2))

@@ -95,19 +95,22 @@ function createLibraryWriter(database: DataApiDatabase, results: WriteResults, n
     // IDs from attempts that the library rolled back and retried.
     const retriedIds: string[] = []
     try {
-      await database.transaction(async (tx) => {
-        retriedIds.push(...ids)
-        if (ids.length > 0) {
-          note(`writer: begins again: ${ids.join(' ')}`)
-        }
-        ids = await outbox.write(tx, newEvents)
-        if (holdMs > 0) {
-          await pause(holdMs)
-        }
-        if (end === 'rollback') {
-          throw new RolledBack()
-        }
-      })
+      await database.transaction(
+        async (tx) => {
+          retriedIds.push(...ids)
+          if (ids.length > 0) {
+            note(`writer: begins again: ${ids.join(' ')}`)
+          }
+          ids = await outbox.write(tx, newEvents, { onDuplicate: 'skip' })
+          if (holdMs > 0) {
+            await pause(holdMs)
+          }
+          if (end === 'rollback') {
+            throw new RolledBack()
+          }
+        },
+        { maxAttempts: 3 },
+      )
 
       for (const id of ids) {
         results.committed.add(id)

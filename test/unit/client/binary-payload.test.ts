@@ -14,13 +14,21 @@ it.each([
 
 it('the binary payload limit applies to the decoded size', () => {
   expect(serializeEventPayload(new Uint8Array(1_000_000)).length).toBeGreaterThan(1_300_000)
-  expect(() => serializeEventPayload(new Uint8Array(1_000_001))).toThrow(
-    'payload must be at most 1000000 bytes, not 1000001',
-  )
+  expect(() => serializeEventPayload(new Uint8Array(1_000_001))).toThrow('payload must be at most 1000000 bytes')
 })
 
-it('defineEvent accepts a Uint8Array payload if its schema expects one', () => {
-  const payload = new Uint8Array([1])
+it('a payload that is already encoded as base64 has the same limit', () => {
+  const encode = (length: number) => ({ base64: Buffer.alloc(length).toString('base64') })
 
-  expect(defineEvent('Made', { schema: z.instanceof(Uint8Array) })(payload)).toMatchObject({ payload })
+  expect(serializeEventPayload(encode(1_000_000))).toBe(serializeEventPayload(new Uint8Array(1_000_000)))
+  expect(() => serializeEventPayload(encode(1_000_001))).toThrow('payload must be at most 1000000 bytes')
+})
+
+it('defineEvent copies a Buffer payload', () => {
+  const payload = Buffer.from([1])
+
+  const event = defineEvent('Made', { schema: z.instanceof(Uint8Array) })(payload)
+  payload.fill(2)
+
+  expect(event.payload).toEqual(Buffer.from([1]))
 })

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, it, vi } from 'vitest'
 import { createOutbox, type NewEvent, type Outbox } from '../../../src/client/drivers/sql.js'
-import { receivedEvent, recordTransaction } from '../../../src/local/testing.js'
+import { recordTransaction } from '../../../src/local/testing.js'
 import { driverEntryPoints } from '../../support/library/entry-points.js'
 
 const event = { eventType: 'OrderCreated', payload: {} }
@@ -42,14 +42,6 @@ describe('defaultHeaders', () => {
     const [written] = await record(outbox, [{ ...event, headers: { [name]: 'own' } }])
 
     expect(written?.headers).toEqual({ [name]: 'own', user: 'ana' })
-  })
-
-  it("delivers the event's header if two names are truncated to the same attribute", async () => {
-    const outbox = createOutbox({ defaultHeaders: () => ({ requestCorrelationIdentifier: 'default' }) })
-
-    const [written] = await record(outbox, [{ ...event, headers: { requestCorrelationId: 'own' } }])
-
-    expect(receivedEvent(written!)['requestcorrelationid']).toBe('own')
   })
 
   it.each([undefined, { tenant: undefined, user: null }])('adds nothing if it returns %o', async (headers) => {

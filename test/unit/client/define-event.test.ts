@@ -187,7 +187,42 @@ it('defineEvent validates a payload in its serialized form, where a Date is a st
   expect(captureError(() => defineEvent('Moved', { schema: z.object({ at: z.date() }) })(moved))).toMatchObject({
     field: 'payload.at',
   })
-  expect(defineEvent('Moved', { schema: z.object({ at: z.coerce.date() }) })(moved).payload).toBe(moved)
+  expect(defineEvent('Moved', { schema: z.object({ at: z.coerce.date() }) })(moved).payload).toEqual({
+    at: '2026-11-29T10:00:00.000Z',
+  })
+})
+
+describe("a typed event's payload", () => {
+  const placed = defineEvent('Placed', {
+    schema: z.object({ id: z.coerce.string(), lines: z.array(z.number()), note: z.string().default('none') }),
+  })
+
+  it("is the validated input without the schema's transforms, defaults or later changes", () => {
+    const input = { id: 1, lines: [1] }
+
+    const { payload } = placed(input)
+    input.lines.push(2)
+
+    expect(payload).toEqual({ id: 1, lines: [1] })
+  })
+
+  it('is frozen at every level', () => {
+    const payload = placed({ id: 1, lines: [1] }).payload as { lines: number[] }
+
+    expect(() => Object.assign(payload, { password: 'secret' })).toThrow(TypeError)
+    expect(() => payload.lines.push(2)).toThrow(TypeError)
+  })
+
+  const text = '{"id":12345678901234567891,"lines":[]}'
+  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
+
+  it('keeps the digits of JSON text', () => {
+    expect(placed(text as never).payload).toBe(text)
+  })
+
+  it.runIf(rawJSON)('keeps the digits of JSON.rawJSON', () => {
+    expect(placed({ id: rawJSON?.('12345678901234567891'), lines: [] }).payload).toBe(text)
+  })
 })
 
 it.each([

@@ -10,7 +10,7 @@ import {
 import { suppressTracing } from '@opentelemetry/core'
 import { build } from 'esbuild'
 import type { ClientBase } from 'pg'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { createOutbox, type NewEvent } from '../../../src/client/drivers/pg.js'
 import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
 import { registerSdk, SPAN_ID, TRACE_ID, TRACEPARENT } from '../../support/telemetry/tracing.js'
@@ -123,13 +123,15 @@ it.each(DRIVERS)('the %s entry point does not import OpenTelemetry', async (driv
   expect((await bundle(driver, '*', 'esm')).imports.join()).not.toContain('@opentelemetry')
 })
 
-it("a bundled writer finds the application's trace context without loading any package", async () => {
+it("a bundled writer finds the application's trace context without loading OpenTelemetry", async () => {
   registerSdk()
   const module = { exports: {} as { createOutbox: typeof createOutbox } }
   const { code } = await bundle('pg', '{ createOutbox }', 'cjs')
 
-  ;(runInThisContext(`(module) => { ${code} }`) as (bundleModule: object) => void)(module)
+  const load = vi.fn<(name: string) => object>(() => ({}))
+  ;(runInThisContext(`(module, require) => { ${code} }`) as (...scope: object[]) => void)(module, load)
 
+  expect(load.mock.calls.join()).not.toContain('@opentelemetry')
   expect(await withSpan(active, () => writeEvent(undefined, module.exports.createOutbox()))).toEqual({
     traceparent: TRACEPARENT,
   })

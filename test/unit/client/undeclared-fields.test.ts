@@ -1,15 +1,8 @@
 import { type } from 'arktype'
 import * as v from 'valibot'
-import { beforeEach, expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { defineEvent, type StandardSchema } from '../../../src/client/writer/define-event.js'
-
-let warnings: string[]
-beforeEach(() => {
-  warnings = []
-  const emit = vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
-  return () => emit.mockRestore()
-})
 
 const define = (schema: StandardSchema<unknown, unknown>) => defineEvent('UserRegistered', { schema })
 const user = z.object({ id: z.string() })
@@ -30,14 +23,11 @@ test.each([
   ["zod's record", z.record(z.string(), user), { alice: row }, 'payload.*.passwordHash'],
   ["valibot's record", v.record(v.string(), v.object({ id: v.string() })), { alice: row }, 'payload.*.passwordHash'],
   ['an email address as a key', z.object({}), { 'alice@example.com': 1 }, 'payload.*'],
-])('defineEvent warns once about undeclared payload fields without removing them (%s)', (_, schema, payload, paths) => {
-  const [registered, copy] = [define(schema), structuredClone(payload)]
+])('defineEvent rejects undeclared payload fields (%s)', (_, schema, payload, paths) => {
+  const create = () => define(schema)(payload)
 
-  // Build the event twice to show that only the first call warns.
-  expect(registered(payload).payload).toEqual(copy)
-  expect(registered(payload).payload).toEqual(copy)
-  expect(warnings).toEqual([expect.stringContaining(`does not declare: ${paths}. `)])
-  expect(warnings[0]).not.toMatch(/secret|alice/)
+  expect(create).toThrow(`does not declare: ${paths}. `)
+  expect(create).not.toThrow(/secret|alice/)
 })
 
 test.each([
@@ -48,25 +38,15 @@ test.each([
   ['an ArkType schema that keeps every field', type({ id: 'string' }), row],
   ['a binary payload', z.instanceof(Uint8Array), new Uint8Array(2)],
   ['a validator that clones its input', z.preprocess((value) => structuredClone(value), renamed), { id: 'u1' }],
-])('defineEvent does not warn about undeclared fields for %s', (_, schema, payload) => {
-  define(schema)(payload)
-
-  expect(warnings).toEqual([])
+])('defineEvent accepts %s', (_, schema, payload) => {
+  expect(define(schema)(payload).payload).toEqual(payload)
 })
 
-test.each([
-  [99, 1],
-  [100, 0],
-])(
-  'defineEvent checks only the first 100 payloads, so an undeclared field after %i payloads causes %i warning(s)',
-  (payloads, expected) => {
-    const registered = define(user)
+test('defineEvent still rejects an undeclared field after many valid payloads', () => {
+  const registered = define(user)
+  for (let count = 0; count < 1_000; count++) {
+    registered({ id: 'u1' })
+  }
 
-    for (let count = 0; count < payloads; count++) {
-      registered({ id: 'u1' })
-    }
-    registered(row)
-
-    expect(warnings).toHaveLength(expected)
-  },
-)
+  expect(() => registered(row)).toThrow('payload.passwordHash')
+})

@@ -103,6 +103,15 @@ describe('a payload', () => {
     expect(toEventRow(buildEvent({ payload }), id).payload).toBe(JSON.stringify(payload))
   })
 
+  test.each<[string, (length: number) => unknown]>([
+    ['a string', (length) => ['x'.repeat(length - '[""]'.length)]],
+    ['multibyte text', (length) => [`${'é'.repeat(400_000)}${'x'.repeat(length - 800_004)}`]],
+    ['small elements', (length) => [10 ** (length - 999_999), ...Array.from({ length: 499_998 }, () => 0)]],
+  ])('of %s is accepted up to exactly 1,000,000 bytes', (_, build) => {
+    expect(Buffer.byteLength(toEventRow(buildEvent({ payload: build(1_000_000) }), id).payload)).toBe(1_000_000)
+    expect(captureRejection({ payload: build(1_000_001) }).message).toContain('at most 1000000 bytes')
+  })
+
   test('is rejected if it has a cycle', () => {
     const cycle: Record<string, unknown> = {}
     cycle['self'] = cycle

@@ -1,0 +1,304 @@
+// A service can catch the error from `write`. Its change must not commit then, and other requests must not be affected.
+import { sql as drizzleSql } from 'drizzle-orm'
+import { drizzle as drizzleOnMysql2 } from 'drizzle-orm/mysql2'
+import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres'
+import { Kysely, MysqlDialect, PostgresDialect, sql as kyselySql } from 'kysely'
+import mysql from 'mysql2'
+import pg from 'pg'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import * as onDrizzle from '../../src/client/drivers/drizzle.js'
+import type { Inbox, NewEvent, Outbox, OutboxOptions } from '../../src/client/drivers/exports.js'
+import * as onKysely from '../../src/client/drivers/kysely.js'
+import * as onMysql2 from '../../src/client/drivers/mysql2.js'
+import * as onPg from '../../src/client/drivers/pg.js'
+import * as onSql from '../../src/client/drivers/sql.js'
+import { FAILED_WRITE } from '../../src/store/shared/failed-write.js'
+import { isMysql } from '../support/database/engine.js'
+import { EXISTING_KEY, PlanDatabase } from '../support/library/database.js'
+import { printError } from '../support/telemetry/printed-error.js'
+
+interface Connection {
+  query(sql: string, values?: unknown[]): Promise<unknown>
+  release(): void
+}
+
+interface Library<Tx = never> {
+  createOutbox(options?: OutboxOptions): Outbox<Tx>
+  createInbox(): Inbox<Tx>
+  transaction(work: (tx: Tx) => Promise<unknown>): Promise<unknown>
+  send(tx: Tx, sql: string): Promise<unknown>
+}
+
+const database = await PlanDatabase.start()
+
+// With one connection, each transaction inherits whatever the previous one left behind.
+const pgPool = new pg.Pool({ connectionString: database.url, max: 1 })
+const mysqlOptions = { uri: database.url, connectionLimit: 1, allowPublicKeyRetrieval: true }
+const mysqlPool = mysql.createPool(mysqlOptions)
+afterAll(() => Promise.all([pgPool.end(), mysqlPool.promise().end()]))
+
+const pool = isMysql ? mysqlPool.promise() : pgPool
+const onDriver = isMysql ? onMysql2 : onPg
+const connect = (): Promise<Connection> => (isMysql ? mysqlPool.promise().getConnection() : pgPool.connect())
+
+async function inTransaction(work: (tx: Connection) => Promise<unknown>): Promise<void> {
+  const connection = await connect()
+  try {
+    await connection.query('BEGIN')
+    await work(connection)
+    await connection.query('COMMIT')
+  } catch (error) {
+    await connection.query('ROLLBACK')
+    throw error
+  } finally {
+    connection.release()
+  }
+}
+
+const consumer = 'plans'
+const drizzle = (
+  isMysql ? drizzleOnMysql2(mysqlPool.promise()) : drizzleOnPg(pgPool)
+) as onDrizzle.DrizzleDatabase<never>
+const kysely = new Kysely<object>({
+  dialect: isMysql ? new MysqlDialect({ pool: mysqlPool }) : new PostgresDialect({ pool: pgPool }),
+})
+
+const driver: Library = {
+  createOutbox: onDriver.createOutbox,
+  createInbox: () => onDriver.createInbox({ consumer, database: pool as never }) as Inbox<never>,
+  transaction: inTransaction as Library['transaction'],
+  send: (tx: Connection, sql) => tx.query(sql),
+}
+const libraries: Readonly<Record<string, Library>> = {
+  'the driver': driver,
+  "/sql and the driver's connection": {
+    ...driver,
+    createOutbox: onSql.createOutbox,
+    createInbox: () => onSql.createInbox({ consumer, database: { transaction: inTransaction as never } }) as never,
+  },
+  Drizzle: {
+    createOutbox: onDrizzle.createOutbox,
+    createInbox: () => onDrizzle.createInbox({ consumer, database: drizzle }),
+    transaction: (work) => drizzle.transaction(work),
+    send: async (tx: onDrizzle.DrizzleTransaction, sql) => await tx.execute(drizzleSql.raw(sql)),
+  },
+  Kysely: {
+    createOutbox: onKysely.createOutbox,
+    createInbox: () => onKysely.createInbox({ consumer, database: kysely }) as Inbox<never>,
+    transaction: (work) => kysely.transaction().execute(work as never),
+    send: (tx, sql) => kyselySql.raw(sql).execute(tx),
+  },
+}
+
+let planId = 0
+beforeEach(() => void planId++)
+
+const insertMark = (mark: string): string => `INSERT INTO marks VALUES (${planId}, '${mark}')`
+const listStored = async (): Promise<string[]> => (await database.storedBy(planId)).toSorted()
+const buildEvent = (more?: Partial<NewEvent>): NewEvent => ({
+  eventType: 'event',
+  aggregateId: String(planId),
+  payload: {},
+  ...more,
+})
+const ignore = (): undefined => undefined
+
+const FAILURES = [
+  { failure: 'an invalid event', fields: { eventType: '' }, error: /eventType must be/ },
+  { failure: 'a duplicate key', fields: { idempotencyKey: EXISTING_KEY }, error: /same idempotency key/ },
+  { failure: 'a database error', fields: {}, schema: 'elsewhere', error: /elsewhere/ },
+]
+
+describe.each(Object.entries(libraries))('with %s', (_, library) => {
+  const placeOrder = async (tx: never): Promise<void> => {
+    await library.send(tx, insertMark('change'))
+    await library.createOutbox().write(tx, [buildEvent()])
+  }
+
+  describe.each(FAILURES)('a write that fails because of $failure', ({ fields, schema, error }) => {
+    const outbox = library.createOutbox({ schema })
+    const fail = (tx: never) => outbox.write(tx, [buildEvent(fields)])
+    const catchFailure = async (tx: never): Promise<void> => {
+      await library.send(tx, insertMark('lost change'))
+      await fail(tx).catch(ignore)
+    }
+
+    test('makes the commit throw, but not the next one', async () => {
+      expect(await library.transaction(catchFailure).catch(printError)).toContain(FAILED_WRITE)
+      await library.transaction(placeOrder)
+
+      expect(await listStored()).toEqual(['change', 'event'])
+    })
+
+    test("fails a handler that catches the error, but not the event's next delivery", async () => {
+      const inbox = library.createInbox()
+
+      await expect(inbox.handle(`message/${planId}`, catchFailure)).rejects.toThrow()
+      await inbox.handle(`message/${planId}`, placeOrder)
+
+      expect(await listStored()).toEqual(['change', 'event', 'record of message'])
+    })
+
+    test('keeps its error if the caller lets it propagate', async () => {
+      expect(await library.transaction(fail).catch(printError)).toMatch(error)
+    })
+
+    test('is undone by a rollback to an earlier savepoint', async () => {
+      await library.transaction(async (tx) => {
+        await library.send(tx, 'SAVEPOINT earlier')
+        await catchFailure(tx)
+        await fail(tx).catch(ignore)
+        await library.send(tx, '-- Undo it.\nROLLBACK TO SAVEPOINT earlier')
+        await placeOrder(tx)
+      })
+
+      expect(await listStored()).toEqual(['change', 'event'])
+    })
+
+    test("isn't undone by a rollback to a later savepoint", async () => {
+      const result = library.transaction(async (tx) => {
+        await catchFailure(tx)
+        await library.send(tx, '-- Too late.\nSAVEPOINT later').catch(ignore)
+        await library.send(tx, 'ROLLBACK/* a comment */TO later').catch(ignore)
+      })
+
+      expect(await result.catch(printError)).toContain(FAILED_WRITE)
+      expect(await listStored()).toEqual([])
+    })
+
+    test.for([0, 1, 2])('spares a waiting request if a rollback overtakes it after %i statements', async (count) => {
+      const decline = async (tx: never): Promise<never> => {
+        for (let index = 0; index < count; index++) {
+          await library.send(tx, 'SELECT 1')
+        }
+        throw new Error('declined')
+      }
+      let failedWrite: Promise<unknown> | undefined
+
+      const declined = library.transaction((tx) => Promise.all([(failedWrite = fail(tx)), decline(tx)])).catch(ignore)
+      await library.transaction(async (tx) => {
+        await failedWrite?.catch(ignore)
+        await placeOrder(tx)
+      })
+      await declined
+
+      expect(await listStored()).toEqual(['change', 'event'])
+    })
+  })
+
+  test("an invalid write that isn't awaited makes the commit throw", async () => {
+    const outbox = library.createOutbox()
+    await library.transaction((tx) => outbox.write(tx, []))
+
+    const result = library.transaction(async (tx) => {
+      await library.send(tx, insertMark('lost change'))
+      outbox.write(tx, [buildEvent({ eventType: '' })]).catch(ignore)
+    })
+
+    expect(await result.catch(printError)).toContain(FAILED_WRITE)
+    expect(await listStored()).toEqual([])
+  })
+
+  // These are the counts of release 0.18.0. MySQL reads a key's ID separately, and /sql asks mysql2 for its status.
+  test.for([
+    { description: 'one event', build: () => [buildEvent()], mysqlLookups: 0 },
+    { description: 'a batch', build: () => [buildEvent(), buildEvent()], mysqlLookups: 0 },
+    { description: 'a new key', build: () => [buildEvent({ idempotencyKey: crypto.randomUUID() })], mysqlLookups: 1 },
+  ])('a successful write of $description sends no statement for its checks', async ({ build, mysqlLookups }) => {
+    const outbox = library.createOutbox()
+    await library.transaction((tx) => outbox.write(tx, build()))
+    const statusQueries = library.createOutbox === onSql.createOutbox ? 1 : 0
+    const prototype = (isMysql ? mysql.Connection : pg.Client).prototype as Connection
+
+    await library.transaction(async (tx) => {
+      const query = vi.spyOn(findOwner(prototype, 'query'), 'query')
+      onTestFinished(() => query.mockRestore())
+      await outbox.write(tx, build())
+
+      expect(query).toHaveBeenCalledTimes(isMysql ? 1 + mysqlLookups + statusQueries : 1)
+    })
+  })
+})
+
+/** Returns the prototype that defines a method. mysql2's pooled and plain connections share only a base class. */
+function findOwner<Value extends object>(value: Value, method: string): Value {
+  return Object.hasOwn(value, method) ? value : findOwner(Object.getPrototypeOf(value) as Value, method)
+}
+
+describe("the driver's connection after a failed write", () => {
+  const failOn = async (connection: Connection): Promise<void> => {
+    await connection.query('BEGIN')
+    await connection.query(insertMark('lost change'))
+    await expect(driver.createOutbox().write(connection as never, [buildEvent({ eventType: '' })])).rejects.toThrow()
+  }
+  const checkOut = async (): Promise<Connection> => {
+    const connection = await connect()
+    onTestFinished(() => connection.release())
+    return connection
+  }
+
+  test.for(isMysql ? ['commit', 'execute'] : ['query'])('rolls back if %s() commits', async (method) => {
+    const connection = await checkOut()
+    await failOn(connection)
+
+    const commit = Reflect.get(connection, method) as Connection['query']
+    await expect(commit.call(connection, 'COMMIT')).rejects.toThrow(FAILED_WRITE)
+    await connection.query('COMMIT')
+
+    expect(await listStored()).toEqual([])
+  })
+
+  test.runIf(isMysql)("doesn't commit the abandoned transaction when the next one begins", async () => {
+    const connection = await checkOut()
+    await failOn(connection)
+
+    for (const sql of ['BEGIN', insertMark('change'), 'COMMIT']) {
+      await connection.query(sql)
+    }
+
+    expect(await listStored()).toEqual(['change'])
+  })
+
+  test.runIf(isMysql)('can commit without BEGIN after a reset', async () => {
+    const connection = await mysql.createConnection(mysqlOptions).promise()
+    onTestFinished(() => connection.end())
+    await failOn(connection as never)
+
+    await connection.reset()
+    for (const sql of ['SET autocommit = 0', insertMark('change'), 'COMMIT']) {
+      await connection.query(sql)
+    }
+
+    expect(await listStored()).toEqual(['change'])
+  })
+})
+
+describe('a wrapper that hides its connection', () => {
+  const wrap = (target: Pick<Connection, 'query'>) => ({
+    query: (sql: string, values: unknown[]) => target.query(sql, values),
+  })
+
+  test('is rejected if it sends its statements to a pool', async () => {
+    const written = onSql.createOutbox().write(wrap(pool), [buildEvent()])
+
+    await expect(written).rejects.toMatchObject({ code: 'Configuration', setting: 'tx' })
+    expect(await listStored()).toEqual([])
+  })
+
+  test('is accepted in a transaction', async () => {
+    await inTransaction((tx) => onSql.createOutbox().write(wrap(tx), [buildEvent()]))
+
+    expect(await listStored()).toEqual(['event'])
+  })
+
+  test.runIf(!isMysql)('fails the commit after an invalid write', async () => {
+    const result = inTransaction((tx) =>
+      onSql
+        .createOutbox()
+        .write(wrap(tx), [buildEvent({ eventType: '' })])
+        .catch(ignore),
+    )
+
+    await expect(result).rejects.toThrow(FAILED_WRITE)
+  })
+})
