@@ -4,6 +4,7 @@ import { countAllIfUnmatched, executeOrPreview } from '../../src/operations/acti
 import { runRetry } from '../../src/operations/actions/retry.js'
 import { countQueued, readActionProgress } from '../../src/store/actions/actions.js'
 import { readCauses, readCausesOfOldest } from '../../src/store/monitor/causes.js'
+import { readFirstDeliveryMs } from '../../src/store/monitor/consumer-store.js'
 import { writeEvents } from '../support/database/mysql-writers.js'
 import { type MeasuredSession, planTables, startPlanRig } from '../support/database/plan-rig.js'
 import { installEmptyInbox } from '../support/database/pruning.js'
@@ -104,6 +105,19 @@ test.each(Object.entries(histories))(
 
     await query(`UPDATE outbox.queue SET destination = '' WHERE ordering_key = 'new'`)
     await expectBounded('claim that routes events', () => claim('q', { maxRows: BATCH }))
+  },
+)
+
+test.each(Object.entries(histories))(
+  "the search for a type's first delivery does not scan a table when the planner statistics %s",
+  async (_, steps) => {
+    const { executor, measure } = await setUpHistory(steps)
+
+    const { result, entries } = await measure(() => readFirstDeliveryMs(executor, 'outbox', 'A'))
+
+    expect(result).toBeNull()
+    // It reads 1,000 events and looks up each one's receipts.
+    expect(entries).toBeLessThan(BACKLOG / 2)
   },
 )
 
