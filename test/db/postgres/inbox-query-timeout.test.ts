@@ -327,6 +327,8 @@ test.for([
       await tx.query('SELECT 1', [])
     })
     await expect(failed).rejects.toThrow('Query read timeout')
+    // The stall must also outlast the rollback that ends the inbox's search for a half commit.
+    await expect.poll(() => pool.totalCount - pool.idleCount).toBe(0)
     proxy.restore()
     await inbox.handle(String(createId()), () => Promise.resolve())
 
