@@ -74,6 +74,8 @@ export class Attempt {
   #tx: unknown
   #keptAtBegin: readonly string[] = []
   #markCount = 0
+  /** The events whose `inbox.once` effect is running. */
+  readonly #runningEvents = new Set<string>()
   /** Whether the caller must not continue after any error because its transaction might be over. */
   #mustRethrow = false
   #pointsUntilFault: number
@@ -100,6 +102,11 @@ export class Attempt {
   /** Whether the transaction has a rejected write that no rollback to a savepoint has undone. */
   get hasRejectedWrite(): boolean {
     return this.kept.some((mark) => this.writes.rejectedMarks.has(mark))
+  }
+
+  /** Whether the same is true of a write that failed for any reason. */
+  get hasFailedWrite(): boolean {
+    return this.kept.some((mark) => this.writes.failedMarks.has(mark))
   }
 
   noteError(error: unknown): void {
@@ -273,6 +280,11 @@ export class Attempt {
 
   /** The caller never ignores an error from `inbox.once` because the manual requires a rollback. */
   async #once({ event, steps }: Step & { kind: 'once' }): Promise<void> {
+    // The inbox rejects a call inside the same event's effect.
+    if (this.#runningEvents.has(event)) {
+      return this.#runSteps(steps)
+    }
+
     const mark = `record of ${event}`
     const isNew = !this.kept.includes(mark)
     const hadDeadlock = this.keptAtDeadlock !== undefined
@@ -280,7 +292,8 @@ export class Attempt {
     this.#loseNextCallIfDue()
     const { handled } = await this.game.driver.inbox.once(this.#tx, `${event}/${this.game.id}`, () => {
       this.kept.push(mark)
-      return this.#runSteps(steps)
+      this.#runningEvents.add(event)
+      return this.#runSteps(steps).finally(() => this.#runningEvents.delete(event))
     })
 
     if (handled !== isNew && !hadDeadlock) {
@@ -318,7 +331,7 @@ export class Attempt {
 
   /** The server still runs the call, so a commit stores its mark. */
   async #timeOut({ call }: ClientTimeout): Promise<void> {
-    const { driver, id } = this.game
+    const { id } = this.game
     const lockWait = this.state.lockWait!
     const mark = `${call === 'write' ? 'event' : 'row'} that timed out`
 
@@ -326,9 +339,7 @@ export class Attempt {
     this.kept.push(mark)
     await lockWait.race(
       call === 'write'
-        ? driver.outbox.write(this.#tx, [
-            { eventType: mark, aggregateId: String(id), orderingKey: lockWait.key, payload: {} },
-          ])
+        ? this.writes.writeMark(this.#tx, mark, lockWait.key)
         : this.#send('driver', `INSERT INTO marks SELECT ${id}, '${mark}' ${FROM_HELD_ROW}`),
     )
   }
@@ -346,7 +357,7 @@ export class Attempt {
     this.kept.push(mark)
     this.#throttledCall = await throttler.start(throttling, () =>
       throttling.call === 'write'
-        ? driver.outbox.write(this.#tx, [{ eventType: mark, aggregateId: String(id), payload: {} }])
+        ? this.writes.writeMark(this.#tx, mark)
         : this.#send('second client', `INSERT INTO marks VALUES (${id}, '${mark}')`),
     )
   }
@@ -355,7 +366,10 @@ export class Attempt {
   #failThrottledCall(error: unknown): void {
     const mark = this.kept.find((keptMark) => keptMark.endsWith(THROTTLED_MARK))
     if (mark === undefined) {
-      this.noteError(error)
+      // A write that fails after its savepoint's rollback can still fail the commit.
+      if (this.writes.failedMarks.has(`event ${THROTTLED_MARK}`)) {
+        this.errors.push(error)
+      }
       return
     }
 

@@ -1,6 +1,7 @@
 // The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade note.
 // After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
+import { canUndoFailedWrite } from './limits.js'
 import { hasControlStep } from './plans.js'
 import type { Call } from './player.js'
 
@@ -9,7 +10,14 @@ const RELEASE: ReleasedCommit = 'c23bd736'
 /** Each entry receives a plan's calls on the release. */
 const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => boolean>> = {
   'a failed write makes the commit fail, unless it was rolled back to a savepoint': (calls) =>
-    listAttempts(calls).some(({ kept, writes }) => kept.some((mark) => writes.failedMarks.has(mark))),
+    listAttempts(calls).some(({ hasFailedWrite }) => hasFailedWrite),
+
+  "/data-api can't always undo that with a savepoint, and the extra statement can time out": (calls) =>
+    calls.some(
+      ({ trouble, attempts }) =>
+        attempts.some(({ writes }) => writes.failedMarks.size > 0) &&
+        (!canUndoFailedWrite(calls[0]!) || trouble.kind === 'client timeout'),
+    ),
 
   'a duplicate key throws by default': (calls) => listAttempts(calls).some(({ writes }) => writes.hasAcceptedDefect),
 

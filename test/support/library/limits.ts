@@ -22,43 +22,32 @@ export const limits: readonly Limit[] = [
       'On MySQL, Prisma hides its connection, so we cannot stop its commit. If the caller catches the error of a ' +
       'write, the change commits without those events.',
     appliesTo: ({ database, driver }, attempts) =>
-      database.engine === 'mysql' &&
-      driver.entry === 'prisma' &&
-      attempts.some(({ kept, writes }) => kept.some((mark) => writes.failedMarks.has(mark))),
+      database.engine === 'mysql' && driver.entry === 'prisma' && attempts.some(({ hasFailedWrite }) => hasFailedWrite),
     waives: ['all or nothing', 'a commit stores everything', 'a delivery takes effect or fails'],
   },
   {
     description:
-      'PostgreSQL reports the commit of an aborted transaction as a success. If a service catches a database error ' +
-      'without a savepoint, nothing is stored, but only /data-api, createRdsDataClient() and postgres.js throw.',
-    appliesTo: ({ database, driver, plan, trouble, attempts, stored }) =>
-      database.engine === 'postgres' &&
-      !libraryCommits({ driver, plan }) &&
-      driver.throttler === undefined &&
-      driver.name !== 'postgres.js' &&
-      trouble.kind !== 'none' &&
-      attempts.some(({ errors }) => errors.length > 0) &&
-      stored.length === 0,
+      'PostgreSQL reports the commit of an aborted transaction as a success. If a service catches the error of its ' +
+      'own statement without a savepoint, nothing is stored, but only /data-api, createRdsDataClient() and ' +
+      'postgres.js throw.',
+    appliesTo: (first, attempts) =>
+      mayCommitAbortedTransaction(first) &&
+      attempts.every(({ hasFailedWrite, hasRejectedWrite }) => !hasFailedWrite || hasRejectedWrite),
     waives: ['a commit stores everything'],
   },
   {
     description:
-      'On MySQL, we can only stop the commit of a joined transaction by rolling all of it back, so a savepoint ' +
-      'does not rescue it after a failed write.',
-    appliesTo: ({ database, driver, attempts }) =>
-      database.engine === 'mysql' &&
-      driver.name === 'joinTransaction' &&
-      attempts.some(({ writes }) => writes.rejections.size > 0),
-    waives: ['no failure without a cause'],
+      "With Prisma or a plain Data API client, the same happens if that database error is a write's, " +
+      "because we can't intercept their commits.",
+    appliesTo: (first) => mayCommitAbortedTransaction(first) && ['prisma', 'data-api'].includes(first.driver.entry),
+    waives: ['a commit stores everything'],
   },
   {
     description:
-      "/data-api doesn't see a second client's rollback to a savepoint, so a failed write still fails the commit.",
-    appliesTo: ({ driver, plan }, attempts) =>
-      driver.name === '/data-api' &&
-      plan.usesSecondClient &&
-      hasSavepointBySecondClient(plan.steps) &&
-      attempts.some(({ writes }) => writes.failedMarks.size > 0),
+      "A savepoint doesn't undo a failed write if a plain Data API client rolls back to it, or if we joined that " +
+      "client's transaction on MySQL, where only a rollback can stop its commit. The transaction fails.",
+    appliesTo: (first, attempts) =>
+      !canUndoFailedWrite(first) && attempts.some(({ writes }) => writes.failedMarks.size > 0),
     waives: ['no failure without a cause'],
   },
   {
@@ -111,6 +100,23 @@ export const limits: readonly Limit[] = [
     waives: ['the next transactions commit'],
   },
 ]
+
+function mayCommitAbortedTransaction({ database, driver, plan, trouble, attempts, stored }: Call): boolean {
+  const noticesAbort =
+    libraryCommits({ driver, plan }) || driver.throttler !== undefined || driver.name === 'postgres.js'
+  const hadError = trouble.kind !== 'none' && attempts.some(({ errors }) => errors.length > 0)
+  return database.engine === 'postgres' && !noticesAbort && hadError && stored.length === 0
+}
+
+export function canUndoFailedWrite({ database, driver, plan }: Game): boolean {
+  if (driver.throttler !== undefined) {
+    return true
+  }
+  if (driver.name === 'joinTransaction' && database.engine === 'mysql') {
+    return false
+  }
+  return driver.entry !== 'data-api' || !plan.usesSecondClient || !hasSavepointBySecondClient(plan.steps)
+}
 
 const hasSavepointBySecondClient = (steps: readonly Step[]): boolean =>
   steps.some(

@@ -54,6 +54,16 @@ export class Writes {
     }
   }
 
+  /** Writes the event of a fault. The caller adds its mark to `kept`. */
+  writeMark(tx: unknown, mark: string, orderingKey?: string): Promise<unknown> {
+    const { driver, id } = this.game
+    const event = { eventType: mark, aggregateId: String(id), orderingKey, payload: {} }
+    return driver.outbox.write(tx, [event]).catch((error: unknown) => {
+      this.failedMarks.add(mark)
+      throw error
+    })
+  }
+
   /** Returns whether the mark belongs to a write that might not have reached the database yet. */
   isPending(mark: string): boolean {
     return [...this.#pending].some(({ marks }) => marks.includes(mark))
