@@ -15,10 +15,6 @@ export interface DemoOptions extends Pick<DatabaseServerOptions, 'engine'> {
    * With `lost-messages`, the queue acknowledges some messages but drops them, to prove that the ledger detects losses.
    */
   readonly trouble: 'bad-day' | 'lost-messages'
-  /** The number of orders to commit. By default, the shop takes orders until the simulated failures are over. */
-  readonly orders?: number | undefined
-  /** How long the queue is down. The default is 5 seconds. */
-  readonly outageSeconds?: number | undefined
   /** Called with the demo's user-facing output. */
   readonly say: (text: string) => void
   /** Called with each log line from the relay and the emulated services. */
@@ -49,15 +45,13 @@ const config = {
 } as const
 
 const OUTAGE_SECONDS = 5
-/** Roughly how long the scenario takes until the relay is killed, excluding the outage. */
-const AROUND_OUTAGE_SECONDS = 9
 /** The timeout for the first order, which includes the relay's startup time. */
 const FIRST_ORDER_MS = 60_000
 /**
  * Once everything is delivered and the queue is empty, missing orders count as lost after this long without a message.
  */
 const QUIET_MS = 3_000
-/** The maximum wait for orders to arrive. If `orders` is specified, it's measured from the last message. */
+/** The maximum wait for orders to arrive. */
 const ARRIVAL_MS = 60_000
 
 /**
@@ -109,10 +103,8 @@ async function run(options: DemoOptions): Promise<DemoResult | undefined> {
 }
 
 async function runScenario(context: DemoContext): Promise<DemoResult | undefined> {
-  const { trouble, say, stop, database, shop, orders, outageSeconds = OUTAGE_SECONDS } = context
-  if (orders !== 1) {
-    await followOrder(context)
-  } // Warm up the relay.
+  const { trouble, say, stop, database, shop } = context
+  await followOrder(context) // Warm up the relay.
   const { sql, message, tookMs } = await followOrder(context)
   say(`\nTo place an order, the shop runs this transaction:\n\n${indent(sql)}\n`)
   say(`${tookMs} ms after the COMMIT, another service receives this from SQS:\n\n${indent(message)}\n`)
@@ -129,13 +121,8 @@ async function runScenario(context: DemoContext): Promise<DemoResult | undefined
     AbortSignal.any([stop, progressController.signal]),
   ).catch(() => undefined)
   try {
-    const selling = shop.open(
-      orders === undefined ? undefined : { orders, seconds: outageSeconds + AROUND_OUTAGE_SECONDS, stop },
-    )
+    shop.open()
     await (trouble === 'bad-day' ? simulateOutageAndCrash(context, printProgress) : simulateMessageLoss(context))
-    if (orders !== undefined) {
-      await selling
-    }
 
     await shop.close()
     await waitForOrders(context, 0)
@@ -206,7 +193,7 @@ async function simulateOutageAndCrash(context: DemoContext, printProgress: (text
   const outageStartMs = performance.now()
   takeQueueDown(stack)
   printProgress('SQS is down. The shop keeps selling.')
-  await wait(context.outageSeconds ?? OUTAGE_SECONDS)
+  await wait(OUTAGE_SECONDS)
 
   stack.faults.clear()
   printProgress('SQS is back.')
@@ -215,8 +202,7 @@ async function simulateOutageAndCrash(context: DemoContext, printProgress: (text
 
   await wait(2)
   const killedAtMs = performance.now()
-  // Don't wait if the number of orders is fixed because they may all be delivered already.
-  const inFlightCount = await killRelay(stack, context.orders === undefined ? ARRIVAL_MS : 0, stop)
+  const inFlightCount = await killRelay(stack, ARRIVAL_MS, stop)
   printProgress(`The relay was killed with ${pluralize(inFlightCount, 'event')} in flight. A new relay is starting.`)
 
   await waitForOrders(context, killedAtMs) // Wait for the events that were in flight.
@@ -232,7 +218,7 @@ async function simulateMessageLoss({ stack, stop }: DemoContext): Promise<void> 
 }
 
 /** Waits until all orders written between `sinceMs` and now have arrived, or until no more are expected. */
-async function waitForOrders({ database, shop, consumer, orders, stop }: DemoContext, sinceMs: number): Promise<Waits> {
+async function waitForOrders({ database, shop, consumer, stop }: DemoContext, sinceMs: number): Promise<Waits> {
   const startedMs = performance.now()
   for (;;) {
     const waits = readWaits(shop, consumer, sinceMs, startedMs)
@@ -241,8 +227,7 @@ async function waitForOrders({ database, shop, consumer, orders, stop }: DemoCon
     const nowMs = performance.now()
     const isOver =
       delivered >= written && nowMs - (consumer.last()?.atMs ?? 0) > QUIET_MS && (await consumer.isQueueEmpty())
-    const isStalled = nowMs - Math.max(startedMs, consumer.last()?.atMs ?? 0) > ARRIVAL_MS
-    const isOverdue = orders === undefined ? nowMs - startedMs > ARRIVAL_MS : isStalled
+    const isOverdue = nowMs - startedMs > ARRIVAL_MS
 
     if (waits.missing === 0 || isOver || isOverdue || stop.aborted) {
       return waits

@@ -10,24 +10,17 @@ const tables = `
 const writerCount = 4
 const customersPerWriter = 50
 /** Each writer's delay between orders, for a total of up to about 60 orders per second. */
-const defaultPauseMs = 60
+const pauseMs = 60
 /** How often to add an order that's rolled back along with its event. */
 const rollBackEvery = 20
-
-/** A fixed number of orders, spread evenly over `seconds` if the machine can keep up. */
-interface Quota {
-  readonly orders: number
-  readonly seconds: number
-  readonly stop: AbortSignal
-}
 
 export interface Shop {
   /** When each order was committed (`performance.now()`), keyed by order ID. */
   readonly written: ReadonlyMap<number, number>
   /** Writes one order and its event; returns the SQL as it was sent. */
   placeOrder(): Promise<string>
-  /** Starts placing orders concurrently. Resolves when the quota is reached or the shop closes. */
-  open(quota?: Quota): Promise<unknown>
+  /** Starts placing orders concurrently. */
+  open(): void
   /** Stops placing orders and waits for pending writes. Throws if a write failed. */
   close(): Promise<void>
 }
@@ -40,7 +33,6 @@ export async function createShop(database: PlainSql): Promise<Shop> {
   let selling: Promise<unknown> = Promise.resolve()
   const written = new Map<number, number>()
   let lastOrderId = 0
-  let remaining = Infinity
 
   const write = async (customer: number, end: 'COMMIT' | 'ROLLBACK'): Promise<string> => {
     const id = ++lastOrderId
@@ -53,32 +45,24 @@ export async function createShop(database: PlainSql): Promise<Shop> {
   }
 
   /** Writers don't share customers, so each customer's orders commit in ID order. */
-  const sell = async (writer: number, pauseMs: number, signal: AbortSignal): Promise<void> => {
-    for (let count = 1; remaining > 0 && !signal.aborted; count++) {
-      remaining -= 1
+  const sell = async (writer: number): Promise<void> => {
+    const { signal } = closeController
+    for (let count = 1; !signal.aborted; count++) {
       const customer = 1 + writer * customersPerWriter + Math.floor(Math.random() * customersPerWriter)
       if (count % rollBackEvery === 0) {
         await write(customer, 'ROLLBACK')
       }
       await write(customer, 'COMMIT')
-
-      if (remaining > 0) {
-        await systemClock.sleep(pauseMs, signal)
-      }
+      await systemClock.sleep(pauseMs, signal)
     }
   }
 
   return {
     written,
     placeOrder: () => write(1, 'COMMIT'),
-    open(quota) {
-      remaining = (quota?.orders ?? Infinity) - written.size
-      const pauseMs = quota === undefined ? defaultPauseMs : (quota.seconds * 1000 * writerCount) / quota.orders
-      const signal =
-        quota === undefined ? closeController.signal : AbortSignal.any([closeController.signal, quota.stop])
-
-      selling = Promise.all(Array.from({ length: writerCount }, (_, writer) => sell(writer, pauseMs, signal)))
-      return selling.catch(() => closeController.abort()) // close() rethrows the error.
+    open() {
+      selling = Promise.all(Array.from({ length: writerCount }, (_, writer) => sell(writer)))
+      selling.catch(() => closeController.abort()) // close() rethrows the error.
     },
     async close() {
       closeController.abort()
