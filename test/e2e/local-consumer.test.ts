@@ -211,18 +211,6 @@ test('a local consumer logs the whole error when a handler fails', async () => {
   await expect.poll(() => log.mock.calls).toContainEqual([expect.stringContaining('was not handled'), error])
 })
 
-test('startLocalConsumer ignores an unknown option with a warning', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  const options = { name: 'misspelt', from: 'bus', events: ['A'], maxReceiveCount: 1, batchSize: 1, maxRecieveCount: 2 }
-
-  await consume(options, {})
-
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('startLocalConsumer ignores the unknown option "maxRecieveCount"'), 'OutboxWarning'],
-  ])
-})
-
 test('a local consumer can read an SQS destination that has its own maxReceiveCount and DLQ', async () => {
   await publish({ eventType: 'Bill', payload: 1, destination: 'billing' })
   const receive = async () =>

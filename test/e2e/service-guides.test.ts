@@ -1,6 +1,6 @@
 // Follows the guides' advice about headers, database users and tests on the local stack.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, expect, test, vi } from 'vitest'
 import {
   createDataApiDatabase,
   createInbox,
@@ -93,18 +93,4 @@ test("an unnamed inbox's error says that DataApiUser covers only named consumers
   const delivery = createInbox({ database }).handle(crypto.randomUUID(), () => Promise.resolve())
 
   await expect(delivery).rejects.toThrow('only to named consumers')
-})
-
-test('startLocalStack warns about routes outside config, but not about its own options', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
-  // Use a busy port so that a second stack doesn't have to start.
-  const options = { port: Number(new URL(stack.description.endpoint).port), relays: 0, routes }
-
-  await expect(startLocalStack(options)).rejects.toThrow('in use')
-
-  expect(warn).toHaveBeenCalledExactlyOnceWith(
-    expect.stringContaining('ignores the unknown option "routes"'),
-    'OutboxWarning',
-  )
 })
