@@ -73,7 +73,7 @@ function isShown(node: ts.Declaration): boolean {
   return (
     !node.getSourceFile().isDeclarationFile &&
     !(ts.getCombinedModifierFlags(node) & (ts.ModifierFlags.Private | ts.ModifierFlags.Abstract)) &&
-    !ts.getJSDocTags(node).some(({ tagName }) => ['deprecated', 'internal', 'hidden'].includes(tagName.text))
+    !ts.getJSDocTags(node).some(({ tagName }) => ['internal', 'hidden'].includes(tagName.text))
   )
 }
 
@@ -108,13 +108,10 @@ export function listMembers(symbol: ts.Symbol): ts.Symbol[] {
   return [...statics, ...checker.getDeclaredTypeOfSymbol(symbol).getProperties()].filter(isListed)
 }
 
-/** Returns the current property names of a type alias. */
+/** Returns the property names of a type alias. */
 export function listPropertyNames(symbol: ts.Symbol): string[] {
   const properties = checker.getDeclaredTypeOfSymbol(symbol).getProperties()
-  return properties
-    .filter((property) => getTagTexts(property, 'deprecated').length === 0)
-    .map(({ name }) => name)
-    .sort()
+  return properties.map(({ name }) => name).sort()
 }
 
 /** Returns the fields of a property or parameter whose type is an inline object. */

@@ -22,13 +22,7 @@ import {
 } from 'aws-cdk-lib/aws-rds'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { describe, expect, expectTypeOf, it } from 'vitest'
-import {
-  type DirectOutboxRelayProps,
-  OutboxDestination,
-  OutboxRelay,
-  type OutboxRelayProps,
-  type StackConfig,
-} from '../../lib/index.js'
+import { type DirectOutboxRelayProps, OutboxDestination, OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
 import { keepActiveEvent } from '../../src/core/model/invocation.js'
 import { getIngressRules, isolatedVpc, lintedTemplate, findNatMessage, findRoleStatements } from './network-support.js'
 import {
@@ -79,9 +73,8 @@ function findKeepActiveTargets(template: Template): readonly string[] {
     .map(({ Arn }) => Arn['Fn::GetAtt'][0])
 }
 
-// Programs written for Aurora and AWS destinations read these members without narrowing.
+// Programs written for Aurora read this member without narrowing.
 expectTypeOf<OutboxRelayProps['cluster']['clusterArn']>().toBeString()
-expectTypeOf<StackConfig['destinations'][string]>().toHaveProperty('create')
 
 describe('a direct database connection', () => {
   it("connects every function through the instance's VPC without Data API permissions", () => {
