@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import type { SqlExecutor } from '../../src/core/ports/index.js'
 import { resolveEngine } from '../../src/store/engine.js'
 import { listEvents } from '../../src/store/list/events.js'
@@ -290,18 +290,6 @@ describe('a filtered event search', () => {
         .map(({ id }) => id)
         .slice(-2),
     )
-  })
-
-  // On MySQL, a list needs the migration for its routines.
-  test.runIf(rig.engine === 'postgres')('finds TooLarge errors if the schema is one version behind', async () => {
-    await query('UPDATE outbox.meta SET schema_version = schema_version - 1')
-    onTestFinished(async () => {
-      await query('UPDATE outbox.meta SET schema_version = schema_version + 1')
-    })
-    const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
-    const listedEvents = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { pageRows: 500 })
-
-    expect(listedEvents.map(formatRow).toSorted()).toEqual(select(filter).map(formatRow).toSorted())
   })
 
   test('finds TooLarge errors even if the full error code is too long for the index', async () => {

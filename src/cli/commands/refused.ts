@@ -17,7 +17,6 @@ import {
   type RefusedRow,
   type RefusedRowFilter,
 } from '../../store/adoption/refused-rows.js'
-import { requireVersion } from '../../store/meta/schema-version.js'
 import { addConnectionOptions, type Connection, type ConnectionOptions, readConnection } from '../options/connection.js'
 import { addCorrectionOptions, correctionFlags, type CorrectionOptions, readCorrection } from '../options/correction.js'
 import { integerBetween, readReason, reasonOption } from '../options/option.js'
@@ -32,7 +31,7 @@ import {
 import { writeJson } from '../output/terminal.js'
 import { pluralize } from '../output/text.js'
 import { readActor } from './actor.js'
-import { type CommandContext, formatExamples, jsonFlag, withDatabase } from './command.js'
+import { type CommandContext, formatExamples, jsonFlag, withMigratedOutbox } from './command.js'
 
 interface RefusedOptions extends ConnectionOptions, CorrectionOptions {
   readonly row?: readonly number[]
@@ -122,8 +121,7 @@ export function createRefusedCommand(context: CommandContext): Command {
       const reason = isChange && options.dryRun !== true ? readReason(options.reason) : null
       const limit = options.limit ?? (isChange ? 1000 : 20)
 
-      await withDatabase(connection, async (database) => {
-        await requireVersion(database, connection.schema, 'outbox refused')
+      await withMigratedOutbox(connection, async (database) => {
         // One extra row shows whether there are more.
         const matchingRows = await listRefusedRows(database, connection.schema, filter, limit + 1)
         const rows = matchingRows.slice(0, limit)

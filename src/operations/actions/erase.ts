@@ -4,7 +4,7 @@ import type { SqlExecutor } from '../../core/ports/index.js'
 import { readAdoptedTables } from '../../store/adoption/adopted-tables.js'
 import { checkSearchText } from '../../store/erasure/erasure-sql.js'
 import { previewErasure } from '../../store/erasure/erasure.js'
-import { requireVersion } from '../../store/meta/schema-version.js'
+import { checkSchemaVersion } from '../../store/meta/schema-version.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { detectEngineName } from '../../store/shared/engine-name.js'
 import { resolveEventIds } from '../input/event-ids.js'
@@ -14,7 +14,7 @@ import { resolveEventIds } from '../input/event-ids.js'
  * depends on which events exist.
  *
  * @throws ConfigurationError with the field name but not its value
- * @throws SchemaError if the outbox is missing this release's routines
+ * @throws SchemaError if the outbox needs a migration
  */
 export async function resolveSelector(
   executor: SqlExecutor,
@@ -23,7 +23,7 @@ export async function resolveSelector(
   names?: SelectorNames,
 ): Promise<ErasureSelector> {
   checkSelector(selector, names)
-  await requireVersion(executor, schema, 'erase')
+  await checkSchemaVersion(executor, schema)
   checkSearchText(await detectEngineName(executor), selector, names?.containing)
 
   if (selector.ids === undefined) {

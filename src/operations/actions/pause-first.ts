@@ -31,7 +31,7 @@ export async function findDestinationsToPause(
       .map(({ name }) => name)
     return waiting.filter((name) => configured.includes(name) && !paused.includes(name))
   } catch {
-    // Older schemas can't list pauses. An unnecessary warning is better than failing a discard that may have committed.
+    // An unnecessary warning is better than failing a discard that may have committed.
     return waiting
   }
 }

@@ -23,8 +23,7 @@ export async function findPreviewRisk(
   }
 
   const traits = await readQueuedTraits(executor, schema, intent)
-  // Older schemas can't list pauses, which only results in unnecessary advice.
-  const pauses = intent.action === 'reroute' ? await readOperatorPauses(executor, schema).catch(() => []) : []
+  const pauses = intent.action === 'reroute' ? await readOperatorPauses(executor, schema) : []
 
   const risk = describeAction(intent).findRisk({
     filter: intent.filter,

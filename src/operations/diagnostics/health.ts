@@ -6,8 +6,7 @@ import { readRoleNames } from '../../store/migrate/users.js'
 import { readDatabaseNowMs, readLogin, readQueueHealth } from '../../store/monitor/doctor.js'
 import { readMeta } from '../../store/meta/meta.js'
 import { explainMissingRoles } from '../../store/meta/privilege-advice.js'
-import { isSchemaBehind } from '../../store/meta/schema-version.js'
-import { detectEngineName } from '../../store/shared/engine-name.js'
+import { schemaVersion } from '../../store/shared/check-schema.js'
 import { countLostEvents } from '../actions/lost-events.js'
 import { type DeliveryState, readDeliveryState } from './delivery-state.js'
 import { diagnoseSchema, type SchemaDiagnosis } from './schema.js'
@@ -70,7 +69,9 @@ export async function checkHealth(database: SqlDatabase, request: HealthRequest)
     const error = await explainMissingRoles(cause, { database, schema: request.schema }, ['outbox_operator']).catch(
       () => cause,
     )
-    return { results, stoppedAt: checkOrder[results.length] ?? 'deliveries', error }
+    const isLastCheckDone = results.at(-1)?.name === checkOrder.at(-1)
+    const unfinishedCheck = isLastCheckDone ? undefined : checkOrder[results.length]
+    return { results, stoppedAt: unfinishedCheck ?? 'deliveries', error }
   }
 }
 
@@ -95,15 +96,16 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   const { skewMs } = await ping(database)
   yield { name: 'clock', ok: Math.abs(skewMs) <= MAX_SKEW_MS, skewMs }
 
+  // The remaining checks and the repair need this release's routines.
+  if (meta.schemaVersion < schemaVersion) {
+    yield { name: 'lost', ok: request.repair === undefined, events: null, repaired: 0 }
+    return
+  }
+
   const { triggerOn, orphans, oldestTransactionSeconds, deadRows } = await readQueueHealth(database, schema)
   yield { name: 'trigger', ok: triggerOn, fix: reports.getFixes(schema).trigger }
   yield { name: 'orphans', ok: orphans === null || orphans === 0, events: orphans }
   yield { name: 'vacuum', ok: oldestTransactionSeconds <= MAX_TRANSACTION_SECONDS, oldestTransactionSeconds, deadRows }
-
-  if ((await detectEngineName(database)) === 'mysql' && (await isSchemaBehind(database, schema))) {
-    yield { name: 'lost', ok: request.repair === undefined, events: null, repaired: 0 }
-    return
-  }
 
   const repaired = (await request.repair?.()) ?? 0
   const lost = await countLostEvents(database, schema)

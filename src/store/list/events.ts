@@ -7,7 +7,6 @@ import { getSortDirection, buildUnpagedQuery } from './list-sql.js'
 import { integerOrNull, text } from '../shared/row.js'
 import { type PageReader, searchInPages } from './list-pages.js'
 import type { PagingOptions } from '../paging/keyset-pages.js'
-import { isSchemaBehind, requireRoutines } from '../meta/schema-version.js'
 import { toEventStatus, type EventStatus } from './status.js'
 
 /** Unlimited lists use smaller pages because every row in a page can end up in the response. */
@@ -26,7 +25,6 @@ export async function listEvents(
   search: EventSearch,
   options?: PagingOptions & { readonly onPage?: (events: readonly EventStatus[]) => void },
 ): Promise<readonly EventStatus[]> {
-  await requireRoutines(executor, schema, 'listing events', options)
   const { reports, quoted, dialect } = await resolveEngine(executor, options)
   const direction = getSortDirection(search)
 
@@ -35,7 +33,6 @@ export async function listEvents(
     dialect,
     search,
     read: async (statement) => (await executor.execute(statement, options)).rows,
-    isSchemaBehind: () => isSchemaBehind(executor, schema, options),
     readStatuses: async (selectionSql, parameters) => {
       const sql = `${reports.list(schema, selectionSql)}
         ORDER BY ${getSortColumn(search)} ${direction}, e.id ${direction}, s.destination

@@ -3,7 +3,6 @@ import { resolveEngine } from '../engine.js'
 import type { Repair } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../shared/read-committed.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import { readMeta } from '../meta/meta.js'
 import { countInPages, type PagingOptions } from '../paging/keyset-pages.js'
 
 /** Describes the health of the queue's tables. */
@@ -36,20 +35,13 @@ export interface RepairPage {
   readonly lost: number
 }
 
-/**
- * The schema version that added `table_health`. Older schemas use `doctor`, which newer MySQL outboxes may not have.
- */
-const FIRST_SCHEMA_WITH_TABLE_HEALTH = 22
-
 export async function readQueueHealth(
   executor: SqlExecutor,
   schema: string,
   options?: PagingOptions,
 ): Promise<QueueHealth> {
   const { reports, quoted, dialect, migration } = await resolveEngine(executor, options)
-  const { schemaVersion } = await readMeta(executor, schema, options)
-  const source = schemaVersion < FIRST_SCHEMA_WITH_TABLE_HEALTH ? 'doctor' : 'table_health'
-  const row = single((await executor.execute(reports.health(schema, source), options)).rows)
+  const row = single((await executor.execute(reports.health(schema), options)).rows)
 
   const isOrphan = dialect.notExists(`${quoted(schema)}.events e WHERE e.id = q.event_id`)
   const counts = await countInPages(executor, schema, isOrphan, options)

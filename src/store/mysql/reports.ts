@@ -176,9 +176,9 @@ export const reports: Engine['reports'] = {
     repeatable: true,
   }),
 
-  health: (schema, source) => ({
+  health: (schema) => ({
     sql: `SELECT d.*
-      FROM JSON_TABLE(${source === 'doctor' ? `${quotedSchema(schema)}.doctor` : routine(schema, source)}(), '$' COLUMNS (
+      FROM JSON_TABLE(${routine(schema, 'table_health')}(), '$' COLUMNS (
         trigger_on INT PATH '$.trigger_on',
         oldest_transaction_ms BIGINT PATH '$.oldest_transaction_ms',
         dead_rows BIGINT PATH '$.dead_rows'

@@ -34,13 +34,6 @@ async function deliverBesideDebezium(): Promise<void> {
   await query(`UPDATE outbox.destinations SET target = 'debezium:orders' WHERE name = 'b'`)
 }
 
-async function deliverWithRelay(version: string): Promise<void> {
-  await attempt('E', null, delivered)
-  await rig.store.recordPass({ id: version, kind: 'relay', totals: null })
-  await rig.store.recordPass({ id: version, kind: 'relay', totals: {} })
-  await query(`UPDATE outbox.passes SET version = '${version}'`)
-}
-
 const setups = {
   'a healthy event behind a failure': () => attempt('E', 'k', failed).then(() => write('E', 'k')),
   'a failure while destination b is paused': async () => {
@@ -49,8 +42,6 @@ const setups = {
     await executePause(executor, 'outbox', { action: 'pause', destination: 'b', ...audit })
   },
   'a delivered event if destination b is Debezium': deliverBesideDebezium,
-  'an event that 0.8.0 delivered': () => deliverWithRelay('0.8.0'),
-  'an event that 0.10.0 delivered': () => deliverWithRelay('0.10.0'),
   'a blocking failure': () => attempt('E', 'k', failed),
   'a failed event without a key': () => attempt('Skipped', null, failed),
   'a skipped event': () => attempt('Skipped', 'k', failed),
@@ -108,8 +99,6 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['discard', 'a scheduled event', { eventType: 'E' }, /have not failed/],
   ['replay', 'a delivered event if destination b is Debezium', { again: true, to: 'b' }, /Debezium.*fail/],
   ['replay', 'a delivered event if destination b is Debezium', { again: true }, /are duplicated$/],
-  ['replay', 'an event that 0.8.0 delivered', { again: true }, /relay is older than 0\.9\.0/],
-  ['replay', 'an event that 0.10.0 delivered', { again: true }, /are duplicated$/],
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
   ['replay', 'a delivered event without a key', { again: true }, /^all consumers.*twice.*handlers write/],
   ['replay', 'a discarded event', { status: 'discarded' }, /after any newer events with the same key$/],

@@ -1,7 +1,7 @@
 // Work that could exceed the Data API's 45-second timeout in one statement is split up or bounded. These tests lower
 // the thresholds so that they need less data.
 import { randomUUID } from 'node:crypto'
-import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { maxCountedEvents, minDeepEvents } from '../../../src/core/model/backlog.js'
 import type { ErasureSelector } from '../../../src/core/model/erasure.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
@@ -9,11 +9,9 @@ import { executeInBatches } from '../../../src/operations/actions/batches.js'
 import { MAX_SWEPT_SOURCES } from '../../../src/store/actions/sweep.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { buildErasurePreviewNotes } from '../../../src/operations/format/erasure-text.js'
-import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
 import { readEventDetails } from '../../../src/store/list/event-history.js'
-import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { paginateFilter } from '../../../src/store/actions/action-pages.js'
-import { applyAction, countQueued, previewAction } from '../../../src/store/actions/actions.js'
+import { applyAction, previewAction } from '../../../src/store/actions/actions.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { continueErasure, previewErasure } from '../../../src/store/erasure/erasure.js'
 import { readSqlSources } from '../../../src/store/schema-files.js'
@@ -341,28 +339,6 @@ describe('reading a large queue in pages', () => {
     expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
     expect([await next(), await next()]).toEqual([3, 0])
   })
-
-  // A new MySQL outbox doesn't have those routines, so the upgrade tests cover MySQL using the earlier release's
-  // schema.
-  test.runIf(rig.engine === 'postgres')(
-    'countQueued and readQueueHealth fall back to unpaged routines on schema version 20',
-    async () => {
-      await rig.write('Other', null, 3, { destination: 'a' })
-      await rig.query('DELETE FROM outbox.events')
-      // This is the last released version without pages and table_health.
-      await rig.query('UPDATE outbox.meta SET schema_version = 20')
-      onTestFinished(async () => {
-        await rig.query(`UPDATE outbox.meta SET schema_version = ${schemaVersion}`)
-      })
-
-      const execute = vi.fn(dataApi.execute.bind(dataApi))
-      const executor = { ...dataApi, execute }
-
-      expect(await countQueued(executor, 'outbox', {}, inPages)).toMatchObject([{ pending: 3 }])
-      expect(await readQueueHealth(executor, 'outbox')).toMatchObject({ triggerOn: true, orphans: 3 })
-      expect(JSON.stringify(execute.mock.calls.map(([statement]) => statement))).not.toMatch(/table_health|after/)
-    },
-  )
 
   test("the release action's preview marks its count of overtaking events as a lower bound", async () => {
     await rig.write('Other', 'k', 4, { destination: 'a' })
