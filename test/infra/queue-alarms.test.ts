@@ -122,18 +122,9 @@ describe.each([
   ['account 444455556666', env.region, '444455556666'],
   ['region us-east-1', 'us-east-1', env.account],
 ])("a queue outside the stack's environment, in %s", (location, region, account) => {
-  it('is rejected by addLagAlarm', () => {
+  it.each(['addLagAlarm', 'addDeadLetterAlarm'] as const)('is rejected by %s', (method) => {
     const { outbox, imported } = createShop()
-    expect(() => outbox.addLagAlarm('orders', imported(region, account))).toThrow(`in ${location}, but an alarm in`)
-  })
-
-  it('gets a warning from addDeadLetterAlarm', () => {
-    const { stack, outbox, imported } = createShop()
-    outbox.addDeadLetterAlarm('orders', imported(region, account))
-
-    expect(getSynthesisMessages(stack)).toContainEqual(
-      expect.stringMatching(`^warning: addDeadLetterAlarm .* in ${location}, .*queueOutOfSight`),
-    )
+    expect(() => outbox[method]('orders', imported(region, account))).toThrow(`in ${location}, but an alarm in`)
   })
 })
 

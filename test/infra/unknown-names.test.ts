@@ -56,6 +56,12 @@ it.each<[entryPoint: keyof typeof entryPoints, field: string, input: object, fix
   ['OutboxRelay', 'relay.keyRows', { relay: { keyRows: 5 } }, 'Remove it'],
   ['OutboxRelay', 'alarms.leaseLost', { alarms: { leaseLost: 1 } }, 'Remove it'],
   ['OutboxRelay', 'relay.maxAtempts', { relay: { maxAtempts: 5 } }, 'Did you mean maxAttempts?'],
+  [
+    'OutboxRelay',
+    'proxy.conections',
+    { proxy: { endpoint: 'proxy.example.com', conections: {} } },
+    'mean connections?',
+  ],
   ['OutboxRelayStack', 'default', { default: 'orders' }, 'Remove it'],
   ['OutboxRelayStack', 'cluster.schema', { cluster: { ...cluster, schema: 'billing' } }, 'Remove it'],
   ['OutboxRelayStack', 'retentionDay', { retentionDay: 30 }, 'Did you mean retentionDays?'],
@@ -76,6 +82,7 @@ it.each<[entryPoint: keyof typeof entryPoints, field: string, input: object, fix
   ['startLocalStack', 'claimRows', { config: { claimRows: 5 } }, 'Remove it'],
   ['startLocalStack', 'OUTBOX_CLEANUP_ROW', { environment: { OUTBOX_CLEANUP_ROW: '5' } }, 'mean OUTBOX_CLEANUP_ROWS?'],
   ['startLocalConsumer', 'maxRecieveCount', { maxRecieveCount: 2 }, 'Did you mean maxReceiveCount?'],
+  ['sqsEvent', 'fifo', { fifo: true }, 'Valid options: order'],
   ['runRelay', 'databaseUri', { databaseUri: 'x' }, 'Did you mean databaseUrl?'],
   ['runRelay', 'default', { config: { ...config, default: 'orders' } }, 'Remove it'],
 ])('%s rejects %s', async (entryPoint, field, input, fix) => {
@@ -86,12 +93,16 @@ it.each<[entryPoint: keyof typeof entryPoints, field: string, input: object, fix
   await expect(call).rejects.toThrow(fix)
 })
 
+it('sqsEvent rejects a string instead of options', () => {
+  expect(() => sqsEvent([], 'fifo' as never)).toThrow('must be an object, not a string. Valid options: order')
+})
+
 it('metricBacklogAge rejects options instead of a destination', () => {
   expect(() => createOutbox().metricBacklogAge({ label: 'age' } as never)).toThrow('Specify a destination')
 })
 
 it('metric rejects an unknown name', () => {
-  expect(() => createOutbox().metric('LeaseLost' as never)).toThrow('name is "LeaseLost"')
+  expect(() => createOutbox().metric('FailedEvent' as never)).toThrow('Did you mean FailedEvents?')
 })
 
 describe('a correct program', () => {

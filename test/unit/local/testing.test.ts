@@ -74,18 +74,3 @@ test('sqsEvent rejects input that is not an array of events', () => {
   expect(() => sqsEvent(event as never)).toThrow('events must be an array, such as [event], not a value of type object')
   expect(() => sqsEvent([undefined as never])).toThrow('must be an object, not')
 })
-
-test('sqsEvent warns once about each option that it ignores', () => {
-  const event = orderPlaced(order)
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-
-  for (const options of [{ fifo: true }, { fifo: false }, 'fifo', { order: 'fifo' }, undefined]) {
-    expect(sqsEvent([event], options as never).Records).toHaveLength(1)
-  }
-
-  expect(warn.mock.calls).toEqual([
-    ['sqsEvent ignores the unknown option "fifo". Supported options: { order }', 'OutboxWarning'],
-    ['sqsEvent ignores a string argument. Supported options: { order }', 'OutboxWarning'],
-  ])
-})
