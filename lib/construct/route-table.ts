@@ -2,15 +2,17 @@
 import { Stack, Token } from 'aws-cdk-lib'
 import { coversPattern, listRouteDestinations, type Route } from '../../src/core/model/route.js'
 import { isKnownString } from '../shared/known-string.js'
-import { identifyResource } from '../shared/resource-identity.js'
+import { identifyResource, isOpaque } from '../shared/resource-identity.js'
 import type { Consumer } from './app-consumers.js'
 import type { OutboxDestination } from './destination.js'
-import { listOutboxes, type Neighbor } from './neighbors.js'
+import { hasOutboxFromOtherCopy, listOutboxes, type Neighbor } from './neighbors.js'
 
 interface Target {
   /** The destination's name. */
   readonly name: string
   readonly identity: string
+  /** Whether it might be any bus, topic or queue because its address isn't known until deployment. */
+  readonly isOpaque: boolean
   readonly sourceByType: ReadonlyMap<string, string>
 }
 
@@ -23,6 +25,9 @@ export interface RouteTable {
   readonly destinations: readonly Target[]
 }
 
+/** The types of destination that can feed a `ConsumerQueue`. */
+const SUBSCRIBABLE_TYPES: ReadonlySet<string> = new Set(['eventbridge', 'sns', 'sqs'])
+
 /** Call this in `afterAspects` because the app can add destinations and rename their resources. */
 export function buildRouteTable({ construct, source, routes, destinations }: Neighbor): RouteTable {
   return {
@@ -33,6 +38,7 @@ export function buildRouteTable({ construct, source, routes, destinations }: Nei
       listPossibleArns(Stack.of(construct), destination).map((arn) => ({
         name,
         identity: identifyResource(arn),
+        isOpaque: SUBSCRIBABLE_TYPES.has(destination.settings.type) && isOpaque(arn),
         sourceByType: buildSourceByType(destination),
       })),
     ),
@@ -44,6 +50,12 @@ export function buildOtherRouteTables(outbox: Neighbor): RouteTable[] {
   return listOutboxes(outbox.construct)
     .filter((other) => other !== outbox)
     .map(buildRouteTable)
+}
+
+/** Returns whether another outbox in the app might feed a consumer in a way that the route tables don't show. */
+export function mightHaveUnseenSender(outbox: Neighbor, { fromArn }: Consumer): boolean {
+  const otherTargets = buildOtherRouteTables(outbox).flatMap(({ destinations }) => destinations)
+  return hasOutboxFromOtherCopy(outbox.construct) || otherTargets.some((target) => target.isOpaque || isOpaque(fromArn))
 }
 
 function buildSourceByType({ settings }: OutboxDestination): ReadonlyMap<string, string> {

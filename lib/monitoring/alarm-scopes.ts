@@ -9,7 +9,7 @@ export const DESTINATIONS_PER_STACK = 50
 /**
  * Selects the stack for the alarms of each destination and of the declared consumers.
  *
- * A stack is limited to 500 resources, and each queue uses six, including its dead-letter queue, policies and alarms.
+ * A stack is limited to 500 resources, and each queue uses seven, including its dead-letter queue, policies and alarms.
  * Alarms are stateless, so they can safely move to nested stacks when there are many destinations.
  */
 export class AlarmScopes {

@@ -34,7 +34,7 @@ interface Statement {
   readonly Condition?: Readonly<Record<string, object>>
 }
 
-/** Evaluates a key policy's Allow statements. Returns `unknown` if in doubt because `no` fails `cdk --strict`. */
+/** Evaluates a key policy's Allow statements. Returns `unknown` if in doubt because `no` fails synthesis. */
 export function evaluateKeyPolicy(key: CfnKey, { service, account, arn }: Sender): 'yes' | 'no' | 'unknown' {
   // An override may replace the policy or add to it.
   const policies = key.stack.resolve([key.keyPolicy, getFinalProperty(key, 'KeyPolicy')]) as {

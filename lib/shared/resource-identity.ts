@@ -1,3 +1,4 @@
+import { Token } from 'aws-cdk-lib'
 import { getFinalProperty } from './final-state.js'
 import { findTokenResource } from './token-resource.js'
 
@@ -13,8 +14,7 @@ const RESOURCE_TYPES: Readonly<Record<string, { readonly service: string; readon
  * the resource.
  */
 export function identifyResource(arn: string): string {
-  // Ignore the partition because the CDK uses a token for it in some ARNs.
-  const [, scope, name = arn] = /^arn:[^:]*:((?:[^:]*:){3})(?:event-bus\/)?(.*)$/.exec(arn) ?? []
+  const { scope, name } = splitArn(arn)
   const resource = findTokenResource(name)
   const type = resource && RESOURCE_TYPES[resource.cfnResourceType]
   if (resource === undefined || type === undefined) {
@@ -26,4 +26,16 @@ export function identifyResource(arn: string): string {
   const physicalName = getFinalProperty(resource, type.nameProperty)
   const prefix = scope ?? `${type.service}:${stack.region}:${stack.account}:`
   return prefix + (typeof physicalName === 'string' ? physicalName : node.path)
+}
+
+/** Returns whether an ARN might refer to any resource, as a parameter or `Fn.importValue` does. */
+export function isOpaque(arn: string): boolean {
+  const { name } = splitArn(arn)
+  return Token.isUnresolved(name) && findTokenResource(name) === undefined
+}
+
+/** Ignores the partition because the CDK uses a token for it in some ARNs. */
+function splitArn(arn: string): { readonly scope: string | undefined; readonly name: string } {
+  const [, scope, name = arn] = /^arn:[^:]*:((?:[^:]*:){3})(?:event-bus\/)?(.*)$/.exec(arn) ?? []
+  return { scope, name }
 }

@@ -50,21 +50,30 @@ describe('the alarm topic', () => {
     )
   })
 
-  it.each<[string, (stack: Stack) => string, string[]]>([
-    ['one address', () => "o'neil+on-call@example.com", []],
-    ['a parameter', (stack) => new CfnParameter(stack, 'Email').valueAsString, []],
-    ['a dynamic reference', () => '{{resolve:ssm:/on-call}}', []],
-    ['a pending lookup', (stack) => StringParameter.valueFromLookup(stack, '/on-call'), []],
-    ['two addresses', () => 'on-call@example.com,dba@example.com', ['alarmEmail']],
-    ['two names at one domain', () => 'on-call;dba@example.com', ['alarmEmail']],
-    ['an address with a display name', () => 'On call <on-call@example.com>', ['alarmEmail']],
-    ['the text "undefined"', () => 'undefined', ['alarmEmail']],
-  ])('is checked for a plausible subscriber if alarms.email is %s', (_, getEmail, warnings) => {
+  it.each<[string, (stack: Stack) => string]>([
+    ['one address', () => "o'neil+on-call@example.com"],
+    ['a parameter', (stack) => new CfnParameter(stack, 'Email').valueAsString],
+    ['a dynamic reference', () => '{{resolve:ssm:/on-call}}'],
+    ['a pending lookup', (stack) => StringParameter.valueFromLookup(stack, '/on-call')],
+  ])('gets a subscription if alarms.email is %s', (_, getEmail) => {
     const stack = otherStack()
 
     new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { alarms: { email: getEmail(stack) } }))
 
-    expect(getWarningIds(stack)).toEqual(warnings)
+    Template.fromStack(stack).resourceCountIs('AWS::SNS::Subscription', 1)
+  })
+
+  it.each([
+    'on-call@example.com,dba@example.com',
+    'on-call;dba@example.com',
+    'On call <on-call@example.com>',
+    'undefined',
+  ])('rejects %j as alarms.email', (email) => {
+    const stack = otherStack()
+
+    expect(() => new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { alarms: { email } }))).toThrow(
+      `alarms.email is "${email}", but must be one email address`,
+    )
   })
 
   it('is not created if alarms.topicArn specifies an existing topic', () => {
@@ -119,7 +128,6 @@ describe('a topic passed as alarms.topic', () => {
   }
 
   it.each<[string, string, (stack: Stack) => ITopic]>([
-    ['has the AWS managed key', 'alarmTopicKey', withAlias('alias/aws/sns')],
     ['has an imported key', 'alarmTopicKey', withAlias('alias/alarms')],
     ['has a policy that is defined as a CloudFormation resource', 'alarmTopicPolicy', withRawPolicy],
     [
@@ -127,7 +135,6 @@ describe('a topic passed as alarms.topic', () => {
       'alarmTopicPolicy',
       (stack) => Topic.fromTopicArn(stack, 'Topic', 'arn:aws:sns:eu-central-1:111122223333:a'),
     ],
-    ['is FIFO', 'alarmTopicFifo', (stack) => new Topic(stack, 'Topic', { fifo: true })],
   ])('causes a warning if it %s', (_, id, create) => {
     const stack = otherStack()
 
@@ -135,5 +142,15 @@ describe('a topic passed as alarms.topic', () => {
     Template.fromStack(stack)
 
     expect(getWarningIds(stack)).toEqual([id])
+  })
+
+  it.each<[string, RegExp, (stack: Stack) => ITopic]>([
+    ['has the AWS managed key', /has an AWS managed key.*alarmTopicKey/, withAlias('alias/aws/sns')],
+    ['is FIFO', /^alarms.topic is a FIFO topic/, (stack) => new Topic(stack, 'Topic', { fifo: true })],
+  ])('is refused if it %s', (_, message, create) => {
+    const stack = otherStack()
+    const props = buildOutboxProps(stack, { alarms: { topic: create(stack) } })
+
+    expect(() => Template.fromStack(new OutboxRelay(stack, 'Outbox', props).node.scope as Stack)).toThrow(message)
   })
 })

@@ -1,4 +1,4 @@
-import { Annotations, Duration, type Stack } from 'aws-cdk-lib'
+import { Duration, type Stack } from 'aws-cdk-lib'
 import { Annotations as Annotated, Match, Template } from 'aws-cdk-lib/assertions'
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
@@ -18,7 +18,7 @@ describe('OutboxRelay prop validation', () => {
     [
       'an empty email address',
       { alarms: { email: '' } },
-      'alarms.email must be an email address, such as "on-call@example.com", or be omitted. Received: ""',
+      'alarms.email is "", but must be one email address, such as "on-call@example.com", or be omitted. To notify more addresses, subscribe them to the alarm topic',
     ],
     [
       'a schedule interval of half a second',
@@ -248,21 +248,8 @@ describe('synthesis', () => {
     )
   })
 
-  it('warns about a missing catch-all route until the warning is acknowledged', () => {
-    const routes = [{ eventType: 'Order*', to: ['bus'] }]
-    const message =
-      'there is no catch-all route ("*"), so events that do not match a route or specify a destination wait in the outbox. ' +
-      'They trigger an alarm, which catches misspelled types. To keep this behavior, acknowledge this warning and add a route before a service writes a new type. ' +
-      'If you add { "eventType": "*", "to": "bus" } as the last route instead, events that no consumer subscribes to are dropped without an alarm, ' +
-      'so first deploy the consumers of any waiting events [ack: aurora-outbox-relay:noRouteForOtherEvents]'
-    expect(getWarnings(exampleStack({ routes }))).toContain(message)
-
-    const stack = otherStack()
-    const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { routes }))
-    expect(getWarnings(stack)).toEqual([message])
-
-    Annotations.of(outbox).acknowledgeWarning('aurora-outbox-relay:noRouteForOtherEvents')
-    expect(getWarnings(stack)).toEqual([])
+  it("doesn't warn about routes without a catch-all", () => {
+    expect(getWarnings(exampleStack({ routes: [{ eventType: 'Order*', to: ['bus'] }] }))).toEqual([])
   })
 
   it('warns that a FIFO destination needs ordering keys unless its route sets onFailure', () => {

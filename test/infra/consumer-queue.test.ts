@@ -1,4 +1,4 @@
-import { CfnParameter, Duration, Fn, PropertyInjectors, Stack } from 'aws-cdk-lib'
+import { Annotations as CdkAnnotations, CfnParameter, Duration, Fn, PropertyInjectors, Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
 import { EventBus, Match as EventMatch } from 'aws-cdk-lib/aws-events'
 import { type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
@@ -112,11 +112,8 @@ describe('the Consumer lag alarm', () => {
     expect(getLagAlarm(synthesizeConsumer(() => ({ lagThreshold: Duration.minutes(2) })).template).Threshold).toBe(120)
   })
 
-  it('exists for a created queue only if lagThresholdSeconds is set', () => {
-    const destinations = {
-      mail: { type: 'sqs', create: { lagThresholdSeconds: 900 } },
-      plain: { type: 'sqs', create: {} },
-    }
+  it("uses a created queue's lagThresholdSeconds", () => {
+    const destinations = { mail: { type: 'sqs', create: { lagThresholdSeconds: 900 } } }
     const created = exampleTemplate({ destinations, routes: [], dashboard: 'on' })
 
     expect(getLagAlarm(created, 'Outbox')).toMatchObject({
@@ -127,6 +124,17 @@ describe('the Consumer lag alarm', () => {
     expect(JSON.stringify(getResourcesByType(created, 'AWS::CloudWatch::Dashboard'))).toContain(
       'OutboxConsumerLagAlarmmail',
     )
+  })
+
+  it.each([
+    [{}, 172_800],
+    [{ retentionDays: 1 }, 43_200],
+    [{ order: 'fifo' }, 1800],
+    [{ order: 'fifo', maxReceiveCount: 60 }, 172_800],
+  ])('of a queue created with %j has a threshold of %i seconds', (create, seconds) => {
+    const created = exampleTemplate({ destinations: { mail: { type: 'sqs', create } }, routes: [] })
+
+    expect(getLagAlarm(created, 'Outbox').Threshold).toBe(seconds)
   })
 
   it("requires a lagThresholdSeconds below the queue's retention period", () => {
@@ -173,17 +181,10 @@ describe('the Dropped events alarm', () => {
     ],
     [
       'the default bus',
-      (stack) => ({ from: EventBus.fromEventBusName(stack, 'Standard', 'default') }),
+      (stack) => ({ from: EventBus.fromEventBusName(stack, 'Standard', 'default'), source: 'shop' }),
       'stock',
       'InvocationsFailedToBeSentToDlq',
       { RuleName: 'stock' },
-    ],
-    [
-      'a topic',
-      (stack) => ({ from: importTopic(stack, 'eu-central-1') }),
-      '',
-      'NumberOfNotificationsFailedToRedriveToDlq',
-      { TopicName: 'orders' },
     ],
   ])(
     'watches the AWS metric for failed dead-letter deliveries if the source is %s',
@@ -197,6 +198,23 @@ describe('the Dropped events alarm', () => {
       )
     },
   )
+
+  it("adds the messages that a topic couldn't deliver and those that it couldn't filter", () => {
+    const { template } = synthesizeConsumer((stack) => ({ from: importTopic(stack, 'eu-central-1') }))
+    const query = (Id: string, MetricName: string) => ({
+      Id,
+      MetricStat: { Metric: { MetricName, Dimensions: [{ Name: 'TopicName', Value: 'orders' }] }, Stat: 'Sum' },
+    })
+
+    expect(getDroppedAlarm(template)).toMatchObject({
+      Threshold: 0,
+      Metrics: [
+        { Expression: 'undelivered + unfilterable' },
+        query('undelivered', 'NumberOfNotificationsFailedToRedriveToDlq'),
+        query('unfilterable', 'NumberOfNotificationsFilteredOut-InvalidAttributes'),
+      ],
+    })
+  })
 
   it.each([0, 2, 7])(
     'fires for one dropped event and then clears if CloudWatch looks back %i extra periods',
@@ -238,6 +256,7 @@ it('ConsumerQueue keeps its default lagThreshold even if a CDK property injector
   const inject = (originalProps: object) => ({ ...originalProps, retentionPeriod: Duration.hours(1) })
   PropertyInjectors.of(stack).add({ constructUniqueId: Queue.PROPERTY_INJECTION_ID, inject })
   addQueue(stack, withTimeout(stack, 900))
+  CdkAnnotations.of(stack).acknowledgeWarning('aurora-outbox-relay:attemptsOutlastRetention')
 
   // The default allows three attempts that are six timeouts apart: 3 * 6 * 900 seconds.
   expect(resource(Template.fromStack(stack), 'AWS::CloudWatch::Alarm', 'QueueConsumerLag').Properties.Threshold).toBe(
@@ -274,11 +293,6 @@ it.each<[string, (stack: Stack) => object, number]>([
 
 it.each<[string, (stack: Stack) => object, RegExp]>([
   [
-    'a FIFO queue without maxReceiveCount',
-    fifo,
-    /5 attempts over 12 minutes.*retryFor.*six hours.*fifoWithoutMaxReceiveCount/,
-  ],
-  [
     'retries that take more than half of the retention period',
     (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 113 }),
     /maxReceiveCount is 113.*5400 s.*14 days.*at most 112.*attemptsOutlastRetention/,
@@ -304,9 +318,11 @@ it.each<[string, (stack: Stack) => object, RegExp]>([
 })
 
 it.each<[string, (stack: Stack) => object]>([
+  ['a FIFO queue with the default retries', fifo],
+  ['a type with a backslash on a bus', () => ({ events: ['App\\OrderPlaced'] })],
   [
-    'a FIFO queue that explicitly sets the default maxReceiveCount',
-    (stack) => ({ ...fifo(stack), maxReceiveCount: 5 }),
+    'every source on the default bus',
+    (stack) => ({ from: EventBus.fromEventBusName(stack, 'Shared', 'default'), source: EventMatch.prefix('') }),
   ],
   ['retries that take half of the retention period', (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 112 })],
   ['a reserved concurrency that equals maxConcurrency', (stack) => withReservedConcurrency(stack, 5)],
@@ -346,14 +362,33 @@ it("synthesis warns if a created queue's retries take more than half of its rete
     create: { maxReceiveCount, visibilityTimeoutSeconds: 3600 },
   })
   const stack = exampleStack({
-    destinations: { fits: queue(48), long: queue(49) },
+    destinations: { fits: queue(168), long: queue(169) },
     routes: [{ eventType: '*', to: 'fits' }],
   })
 
-  expect(getWarnings(stack)).toEqual([expect.stringMatching(/maxReceiveCount is 49.*4 days.*at most 48/)])
+  expect(getWarnings(stack)).toEqual([expect.stringMatching(/maxReceiveCount is 169.*14 days.*at most 168/)])
 })
 
 it.each<[string, string, (stack: Stack) => object]>([
+  [
+    'retries that outlast the retention period',
+    // 224 attempts that are 90 minutes apart take 14 days.
+    'maxReceiveCount is 224 and the attempts are 5400 s apart, so they take all of the retention period of 14 days',
+    (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 224 }),
+  ],
+  [
+    'the default bus without a source',
+    "source is missing, but from is the account's default bus",
+    (stack) => ({ from: EventBus.fromEventBusName(stack, 'Shared', 'default') }),
+  ],
+  [
+    "the default bus's ARN without a source",
+    "source is missing, but from is the account's default bus",
+    (stack) => ({
+      from: EventBus.fromEventBusArn(stack, 'Shared', 'arn:aws:events:eu-central-1:111122223333:event-bus/default'),
+    }),
+  ],
+  ['a FIFO alarm topic', 'alarmTopic is a FIFO topic', (stack) => ({ alarmTopic: fifo(stack).from })],
   ['a batchSize above 10', 'batchSize must be at most 10. Received: 11', () => ({ batchSize: 11 })],
   ['a batchSize of 0', 'batchSize must be at least 1. Received: 0', () => ({ batchSize: 0 })],
   ['a lagThreshold that is not a Duration', 'lagThreshold must be a Duration', () => ({ lagThreshold: 600 })],
@@ -398,6 +433,15 @@ it.each<[string, string, (stack: Stack) => object]>([
 ])('ConsumerQueue rejects %s', (_, message, buildOverrides) => {
   expect(() => synthesizeConsumer(buildOverrides)).toThrow(message)
 })
+
+it.each(['App\\OrderPlaced', 'Order "Placed"', 'Order\tPlaced'])(
+  'ConsumerQueue rejects the type %j on a topic',
+  (type) => {
+    expect(() => synthesizeConsumer((stack) => ({ ...fifo(stack), events: ['OrderPaid', type] }))).toThrow(
+      /^events\[1\] is .*, but SNS filters drop every event/,
+    )
+  },
+)
 
 it('OutboxRelay rejects an alarms.topic in another region', () => {
   const stack = otherStack()

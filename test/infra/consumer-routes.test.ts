@@ -4,7 +4,8 @@ import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambd
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { type IQueue, Queue } from 'aws-cdk-lib/aws-sqs'
 import { StringParameter } from 'aws-cdk-lib/aws-ssm'
-import { describe, expect, it } from 'vitest'
+import type { IConstruct } from 'constructs'
+import { describe, expect, it, vi } from 'vitest'
 import {
   ConsumerQueue,
   type ConsumerQueueProps,
@@ -13,7 +14,7 @@ import {
   type OutboxRelayProps,
 } from '../../lib/index.js'
 import type { Route } from '../../src/core/model/route.js'
-import { buildOutboxProps, getSynthesisMessages, temporaryApp } from './synthesis.js'
+import { buildOutboxProps, getSynthesisOutcome, temporaryApp } from './synthesis.js'
 
 type Routes = Readonly<Record<string, Route['to']>>
 type Shop = ReturnType<typeof createShop>
@@ -48,7 +49,7 @@ function createShop(scope: App | Stage = temporaryApp(), consumerScope = scope) 
   }
 
   const getMessages = () =>
-    getSynthesisMessages(stack).filter((message) => /routes\[|Queue (accepts|retries)/.test(message))
+    getSynthesisOutcome(stack).filter((message) => /^refusal|routes\[|Queue (accepts|retries)/.test(message))
   const getLevels = () => getMessages().map((message) => message.split(':')[0])
   return { stack, stock, bus, topic, destinations, addOutbox, addConsumer, getMessages, getLevels }
 }
@@ -63,15 +64,15 @@ describe("the check of a ConsumerQueue's routes", () => {
       { eventType: 'Order*', to: ['billing', 'topic'], onFailure: 'skip' },
       'add { eventType: "OrderPlaced", to: ["billing", "topic", "bus"], onFailure: "skip" } before that route',
     ],
-  ])("shows how to fix %j in a warning in the outbox's stack", (route, fix) => {
+  ])('refuses %j and shows how to fix it', (route, fix) => {
     const shop = createShop()
     shop.addConsumer()
     shop.addOutbox({}, { routes: [{ eventType: 'Invoice*', to: 'billing' }, route, { eventType: '*', to: 'bus' }] })
 
     expect(shop.getMessages()).toEqual([
-      `warning: Stock/Queue subscribes to "OrderPlaced", but the first matching route, routes[1] ("${route.eventType}"), ` +
-        `does not send it to "bus". Unless these events reach the consumer another way, ${fix} ` +
-        '[ack: aurora-outbox-relay:routedElsewhere:OrderPlaced]',
+      `refusal: Shop/orders: Stock/Queue subscribes to "OrderPlaced", but the first matching route, routes[1] ("${route.eventType}"), ` +
+        `does not send it to "bus". Unless these events reach the consumer another way, ${fix}. To deploy anyway, call ` +
+        "Annotations.of(construct).acknowledgeWarning('aurora-outbox-relay:routedElsewhere:OrderPlaced') on that construct or its stack",
     ])
   })
 
@@ -80,7 +81,7 @@ describe("the check of a ConsumerQueue's routes", () => {
     [[], 'the type has no route', { 'Invoice*': 'bus' }],
     [[], 'events specify their destinations', {}],
     [['info'], 'no matching route includes the bus', { 'Invoice*': 'bus', '*': 'topic' }],
-    [['warning'], 'only the third match includes the bus', { OrderPlaced: 'billing', ...CUT_OFF }],
+    [['refusal'], 'only the third match includes the bus', { OrderPlaced: 'billing', ...CUT_OFF }],
   ])('reports %j if %s', (levels, _, routes) => {
     const shop = createShop()
     shop.addOutbox(routes)
@@ -90,15 +91,15 @@ describe("the check of a ConsumerQueue's routes", () => {
   })
 
   it.each<[string[], string, (shop: Shop) => ConsumerQueueProps['from']]>([
-    [['warning'], 'the topic', ({ topic }) => topic],
-    [['warning'], 'the bus by name', ({ stock }) => EventBus.fromEventBusName(stock, 'From', 'shop')],
+    [['refusal'], 'the topic', ({ topic }) => topic],
+    [['refusal'], 'the bus by name', ({ stock }) => EventBus.fromEventBusName(stock, 'From', 'shop')],
     [
-      ['warning'],
+      ['refusal'],
       'the bus by a reference to its name',
       ({ stock, bus }) => EventBus.fromEventBusName(stock, 'From', bus.eventBusName),
     ],
     [
-      ['warning'],
+      ['refusal'],
       'the topic by ARN',
       ({ stock }) => Topic.fromTopicArn(stock, 'From', 'arn:aws:sns:eu-central-1:111122223333:shop'),
     ],
@@ -122,7 +123,7 @@ describe("the check of a ConsumerQueue's routes", () => {
     shop.addOutbox({ OrderPlaced: 'audit', '*': 'news' }, { destinations })
     shop.addConsumer({ from: destinations.news })
 
-    expect(shop.getLevels()).toEqual(['warning'])
+    expect(shop.getLevels()).toEqual(['refusal'])
   })
 
   it.each(['bus', 'importedBus', 'queue'] as const)("accepts a route to the consumer's %s under any name", (target) => {
@@ -148,7 +149,7 @@ describe("the check of a ConsumerQueue's routes", () => {
         queueUrl: `https://sqs.${env.region}.amazonaws.com/${env.account}/${queueName}`,
       }),
     ],
-    [['warning'], "another bus's name", () => ({ type: 'eventbridge', eventBusName: 'audit' })],
+    [['refusal'], "another bus's name", () => ({ type: 'eventbridge', eventBusName: 'audit' })],
   ])('reports %j for a route to low-level settings with %s', (levels, _, buildSettings) => {
     const shop = createShop()
     const outbox = shop.addOutbox({ OrderPlaced: 'urgent', '*': 'bus' })
@@ -162,7 +163,7 @@ describe("the check of a ConsumerQueue's routes", () => {
   it.each<[string[], Routes, Routes]>([
     [['info'], CUT_OFF, { '*': 'bus' }],
     [['info'], CUT_OFF, {}],
-    [['warning'], CUT_OFF, { 'Invoice*': 'bus' }],
+    [['refusal'], CUT_OFF, { 'Invoice*': 'bus' }],
     [[], { '*': 'billing' }, { '*': 'bus' }],
   ])('reports %j for %j if another outbox has the routes %j', (levels, routes, otherRoutes) => {
     const shop = createShop()
@@ -205,26 +206,46 @@ describe("the check of a ConsumerQueue's routes", () => {
     expect(shop.getMessages()).toEqual([])
   })
 
-  it('warns about a consumer in a later stage', () => {
+  it('refuses to cut off a consumer in a later stage', () => {
     const app = temporaryApp()
     const stage = new Stage(app, 'Producers')
     const shop = createShop(stage, new Stage(app, 'Consumers'))
     shop.addOutbox(CUT_OFF)
     shop.addConsumer({ from: EventBus.fromEventBusName(shop.stock, 'From', 'shop') })
 
-    const { messages } = stage.synth().getStackArtifact(shop.stack.artifactId)
-
-    expect(messages.map(({ entry }) => entry.data)).toContainEqual(expect.stringContaining('routedElsewhere'))
+    expect(() => stage.synth()).toThrow('routedElsewhere')
   })
 
-  it('still warns about other types after one is acknowledged', () => {
+  it('still refuses other types after one is acknowledged', () => {
     const shop = createShop()
     const outbox = shop.addOutbox(CUT_OFF)
     shop.addConsumer({ events: ['OrderPlaced', 'OrderPlacedV2'] })
 
     Annotations.of(outbox).acknowledgeWarning('aurora-outbox-relay:routedElsewhere:OrderPlaced')
 
-    expect(shop.getMessages()).toEqual([expect.stringContaining('routedElsewhere:OrderPlacedV2]')])
+    expect(shop.getMessages()).toEqual([expect.stringContaining('routedElsewhere:OrderPlacedV2')])
+  })
+
+  it.each<[string, (shop: Shop, outbox: OutboxRelay) => IConstruct]>([
+    ['outbox', (_, outbox) => outbox],
+    ['stack', ({ stack }) => stack],
+  ])('accepts an acknowledgment on the %s', (_, getScope) => {
+    const shop = createShop()
+    const outbox = shop.addOutbox(CUT_OFF)
+    shop.addConsumer()
+
+    Annotations.of(getScope(shop, outbox)).acknowledgeWarning('aurora-outbox-relay:routedElsewhere:OrderPlaced')
+
+    expect(shop.getMessages()).toEqual([])
+  })
+
+  it("only warns if the route's destination might be the consumer's bus", () => {
+    const shop = createShop()
+    const billing = EventBus.fromEventBusName(shop.stack, 'Imported', Fn.importValue('bus'))
+    shop.addOutbox(CUT_OFF, { destinations: { ...shop.destinations, billing } })
+    shop.addConsumer()
+
+    expect(shop.getLevels()).toEqual(['warning'])
   })
 
   it.each([
@@ -238,7 +259,7 @@ describe("the check of a ConsumerQueue's routes", () => {
 
     Validations.of(outbox).acknowledge({ id: `aurora-outbox-relay:routedElsewhere:${id}`, reason: 'Sent directly' })
 
-    expect(shop.getMessages()).toEqual([expect.stringContaining(`routedElsewhere:${id}2]`)])
+    expect(shop.getMessages()).toEqual([expect.stringContaining(`routedElsewhere:${id}2'`)])
   })
 })
 
@@ -253,15 +274,16 @@ describe("the check of a ConsumerQueue's source", () => {
   const TO_BUS: Routes = { OrderPlaced: 'bus', '*': 'bus' }
   const misspelled = { source: 'prd' }
 
-  it("names both sources in a warning in the outbox's stack", () => {
+  it('refuses a source that never matches and names both sources', () => {
     const shop = createShop()
     shop.addOutbox({ 'Order Placed': 'bus', '*': 'bus' }, { source: 'prod' })
     shop.addConsumer({ events: ['Order Placed'], source: 'prd' })
 
     expect(shop.getMessages()).toEqual([
-      'warning: Stock/Queue accepts "Order Placed" only from ["prd"], but this outbox sends that type to "bus" with ' +
+      'refusal: Shop/orders: Stock/Queue accepts "Order Placed" only from ["prd"], but this outbox sends that type to "bus" with ' +
         'the source "prod". Unless the consumer expects these events from another publisher, correct its source, or ' +
-        "the outbox's source or sourceByType [ack: aurora-outbox-relay:otherSource:Order%20Placed]",
+        "the outbox's source or sourceByType. To deploy anyway, call " +
+        "Annotations.of(construct).acknowledgeWarning('aurora-outbox-relay:otherSource:Order%20Placed') on that construct or its stack",
     ])
   })
 
@@ -278,14 +300,14 @@ describe("the check of a ConsumerQueue's source", () => {
       'only some of the sources belong to the outbox',
       { sourceByType: { InvoiceSent: 'billing' }, consumer: { source: ['billing', 'shipping'] } },
     ],
-    [['warning'], 'sourceByType names the type', { sourceByType: { OrderPlaced: 'web' }, consumer: misspelled }],
+    [['refusal'], 'sourceByType names the type', { sourceByType: { OrderPlaced: 'web' }, consumer: misspelled }],
     [
-      ['warning'],
+      ['refusal'],
       'alarms.consumers names the type',
       { outbox: { alarms: { consumers: { stock: ['OrderPlaced'] } } }, consumer: misspelled },
     ],
     [
-      ['warning'],
+      ['refusal'],
       'a type is misspelled in sourceByType',
       { sourceByType: { OrderPlacd: 'web' }, consumer: { source: 'web' } },
     ],
@@ -314,6 +336,15 @@ describe("the check of a ConsumerQueue's source", () => {
     expect(shop.getMessages()).toEqual([])
   })
 
+  it('only warns if the outbox might name the type for another consumer', () => {
+    const shop = createShop()
+    shop.addOutbox(TO_BUS)
+    shop.addConsumer({}, shop.stack)
+    shop.addConsumer({ source: 'shipping' })
+
+    expect(shop.getLevels()).toEqual(['warning'])
+  })
+
   it("stays quiet on every outbox if one sends the type directly to the consumer's queue", () => {
     const shop = createShop()
     const { queue } = shop.addConsumer({ source: 'shipping' }, shop.stack)
@@ -334,6 +365,35 @@ describe("the check of a ConsumerQueue's source", () => {
     shop.addConsumer({ source: 'prod' })
 
     expect(shop.getMessages()).toEqual(ids.map((id) => expect.stringContaining(id) as unknown))
+  })
+})
+
+describe.each<[string, Routes, Partial<ConsumerQueueProps>]>([
+  ['a route that cuts off a consumer', CUT_OFF, {}],
+  ['a source that never matches', { OrderPlaced: 'bus' }, { source: 'returns' }],
+])('%s', (_, routes, consumer) => {
+  it('is only a warning if the app has an outbox from another copy of the package', async () => {
+    const shop = createShop()
+    shop.addOutbox(routes)
+    shop.addConsumer(consumer)
+
+    vi.resetModules()
+    const copy = await import('../../lib/index.js')
+    const props = buildOutboxProps(shop.stack, { source: 'returns', destinations: { bus: shop.bus } }, 'returns')
+    new copy.OutboxRelay(shop.stack, 'Returns', props)
+
+    expect(shop.getLevels()).toEqual(['warning'])
+  })
+
+  it("is only a warning if another outbox's destination might be the consumer's bus", () => {
+    const shop = createShop()
+    shop.addOutbox(routes)
+    shop.addConsumer(consumer)
+
+    const bus = EventBus.fromEventBusName(shop.stack, 'Imported', Fn.importValue('bus'))
+    shop.addOutbox({}, { source: 'returns', destinations: { bus } }, 'returns')
+
+    expect(shop.getLevels()).toEqual(['warning'])
   })
 })
 
@@ -373,9 +433,18 @@ describe("the check of a declared consumer's retries", () => {
   })
 })
 
-it('synthesis warns about a route that never applies', () => {
+it("synthesis doesn't compare a FIFO consumer's retries with missedAfter", () => {
+  const shop = createShop()
+  const from = new Topic(shop.stack, 'Ordered', { fifo: true })
+  shop.addOutbox({ '*': 'from' }, { destinations: { from }, alarms: { consumers: { stock: ['OrderPlaced'] } } })
+  shop.addConsumer({ from })
+
+  expect(shop.getMessages()).toEqual([])
+})
+
+it('synthesis fails for a route that never applies', () => {
   const shop = createShop()
   shop.addOutbox({ 'Order*': 'bus', OrderPaid: ['bus', 'billing'], '*': 'bus' })
 
-  expect(shop.getMessages()).toEqual([expect.stringContaining('[ack: aurora-outbox-relay:unreachableRoute]')])
+  expect(() => shop.getMessages()).toThrow('routes[1] never applies')
 })

@@ -61,7 +61,7 @@ describe('a queue that the stack creates', () => {
     const template = withDestination({ type: 'sqs', create: {} })
     const [[, queue], [deadLettersId, deadLetters]] = getQueues(template)
     expect(queue.Properties).toEqual({
-      MessageRetentionPeriod: 345_600,
+      MessageRetentionPeriod: 1_209_600,
       VisibilityTimeout: 30,
       SqsManagedSseEnabled: true,
       RedrivePolicy: { deadLetterTargetArn: { 'Fn::GetAtt': [deadLettersId, 'Arn'] }, maxReceiveCount: 60 },

@@ -4,7 +4,7 @@ import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { parseProcessConfig } from '../../src/config/file/process-config.js'
 import { readLocalConfig } from '../../src/local/config/local-config.js'
 import { readSections } from '../support/procedures/manual.js'
-import { exampleConfig, exampleStack, getWarningIds, temporaryApp } from './synthesis.js'
+import { exampleConfig, exampleStack, temporaryApp } from './synthesis.js'
 import { parseCodeBlocks } from '../support/manual/code-blocks.js'
 
 type Json = Record<string, unknown>
@@ -61,13 +61,12 @@ describe("the manual's JSON configuration examples", () => {
     expect(pages).toContain('reference/configuration.md')
   })
 
-  it.each(stackExamples)('the example in %s synthesizes a stack whose routes all apply', (section, example) => {
+  it.each(stackExamples)('the example in %s synthesizes a stack', (section, example) => {
     const config = parseStackConfig(completeConfig(section, example))
 
     const stack = new OutboxRelayStack(temporaryApp(), 'Example', { config })
 
     Template.fromStack(stack).hasResource('AWS::Scheduler::Schedule', {})
-    expect(getWarningIds(stack)).not.toContain('unreachableRoute')
   })
 
   it.each(PROCESS_SECTIONS)('the example in %s is a valid configuration for outbox run', (section) => {

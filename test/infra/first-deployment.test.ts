@@ -3,13 +3,11 @@ import { Aspects, CfnParameter, Duration, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { SlackChannelConfiguration } from 'aws-cdk-lib/aws-chatbot'
 import { SubnetType } from 'aws-cdk-lib/aws-ec2'
-import { EventBus } from 'aws-cdk-lib/aws-events'
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam'
 import * as rds from 'aws-cdk-lib/aws-rds'
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { type ITopic, Subscription, SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns'
 import { EmailSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
-import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import { DataApiUser, OutboxDestination, OutboxRelay } from '../../lib/index.js'
 import { isolatedVpc } from './network-support.js'
@@ -143,33 +141,6 @@ describe('the message that recommends fromSecretCompleteArn for a secret importe
     useAsMasterSecret(stack, createSecret(stack))
 
     expect(findMessages(stack, /fromSecretCompleteArn/)).toHaveLength(count)
-  })
-})
-
-describe('routes without a catch-all', () => {
-  const work = (stack: Stack) => OutboxDestination.queue(new Queue(stack, 'Work'), { format: 'raw' })
-
-  it('cause an info message instead of a warning if they only target queues', () => {
-    const stack = otherStack()
-    createOutbox(stack, { destinations: { work: work(stack) }, routes: [{ eventType: 'SendInvoice', to: 'work' }] })
-
-    expect(findMessages(stack, /^warning|route/)).toEqual([
-      expect.stringMatching(/^info: .*Add a route before a service writes a new/),
-    ])
-  })
-
-  it('cause a warning that suggests routing other events to the bus rather than a queue', () => {
-    const stack = otherStack()
-    const routes = [
-      { eventType: 'Order*', to: 'bus' },
-      { eventType: 'SendInvoice', to: 'work' },
-    ]
-    createOutbox(stack, { destinations: { bus: new EventBus(stack, 'Own') }, routes }).addDestination(
-      'work',
-      work(stack),
-    )
-
-    expect(findMessages(stack, /route/)).toEqual([expect.stringMatching(/^warning: .*"eventType": "\*", "to": "bus"/)])
   })
 })
 

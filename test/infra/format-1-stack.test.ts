@@ -36,7 +36,7 @@ beforeAll(async () => {
 // The second column lists changed properties that CloudFormation updates in place.
 it.each<[string, readonly string[]]>([
   ['AWS::Events::EventBus', []],
-  ['AWS::SQS::Queue', []],
+  ['AWS::SQS::Queue', ['MessageRetentionPeriod']],
   ['AWS::SNS::Topic', ['KmsMasterKeyId']],
   ['AWS::SecretsManager::Secret', []],
   ['AWS::Logs::LogGroup', []],

@@ -15,6 +15,7 @@ import { ConsumerQueue, OutboxDestination, OutboxRelay } from '../../lib/index.j
 import { resolveAlarmTopic } from '../../lib/monitoring/alarm-topic.js'
 import {
   getSynthesisMessages,
+  getSynthesisOutcome,
   otherStack,
   policyStatements,
   buildOutboxProps,
@@ -92,15 +93,30 @@ function createConsumer(stack: cdk.Stack, source: 'bus' | 'topic' | IEventBus, e
   return new ConsumerQueue(stack, 'Consumer', props)
 }
 
-const createOutbox = (stack: cdk.Stack, changes: object = {}) =>
-  new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, changes))
+/** Creates an outbox whose alarm topic may have any key, because separate tests cover that. */
+function createOutbox(stack: cdk.Stack, changes: object = {}) {
+  const outbox = new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, changes))
+  cdk.Annotations.of(outbox).acknowledgeWarning('aurora-outbox-relay:alarmTopicKey')
+  return outbox
+}
 
-/** Returns the levels of the messages about keys that match a pattern. */
-const getMessageLevels = (stack: cdk.Stack, pattern: RegExp): string =>
-  getSynthesisMessages(stack)
+/**
+ * Returns the levels of the messages about keys that match a pattern. Acknowledges a refusal so that the other messages
+ * and the template can be read.
+ */
+function getMessageLevels(stack: cdk.Stack, pattern: RegExp): string {
+  const messages = [...getSynthesisOutcome(stack)]
+  const [, refusedId] = /acknowledgeWarning\('(.+?)'\)/.exec(messages[0] ?? '') ?? []
+  if (refusedId !== undefined) {
+    cdk.Annotations.of(stack).acknowledgeWarning(refusedId)
+    messages.push(...getSynthesisMessages(stack))
+  }
+
+  return messages
     .filter((message) => pattern.test(message) && !message.includes('alarmTopicPolicy'))
     .map((message) => message.split(':')[0])
     .join(' ')
+}
 
 /** Returns the service principals in the key's policy. */
 const getAllowedServices = (key: IKey): unknown[] =>
@@ -119,7 +135,8 @@ const MESSAGE_LABELS: Readonly<Record<string, string>> = {
   'info info': 'two info messages',
   'info info info': 'three info messages',
   warning: 'a warning',
-  'warning info': 'a warning and an info message',
+  refusal: 'a refusal',
+  'refusal info': 'a refusal and an info message',
 }
 const buildCases = (rows: readonly Row[]) =>
   rows.flatMap(([way, ...levels]) =>
@@ -137,10 +154,10 @@ describe.each([
   it.each(
     buildCases([
       ['a prop', '', '', 'info', 'refused'],
-      ['an injector', '', '', 'info', 'warning'],
+      ['an injector', '', '', 'info', 'refusal'],
       // The second message is about the handler.
-      ['an aspect', 'warning info', 'warning info', 'info info', 'warning'],
-      ['an escape hatch', 'warning info', 'warning info', 'info info', 'warning'],
+      ['an aspect', 'refusal info', 'refusal info', 'info info', 'refusal'],
+      ['an escape hatch', 'refusal info', 'refusal info', 'info info', 'refusal'],
     ]).filter(([, { expected }]) => expected !== 'refused'),
   )('synthesis emits %s', (_, { way, keyIn, expected }) => {
     const stack = otherStack()
@@ -221,14 +238,14 @@ describe('a ConsumerQueue with KMS encryption', () => {
     expect(getMessageLevels(stack, /key/)).toBe('')
   })
 
-  it('gets a warning if a property injector gives its dead-letter queue a separate KMS key', () => {
+  it('is refused if a property injector gives its dead-letter queue a separate KMS key', () => {
     const stack = otherStack()
     const inject = (originalProps: object) => ({ ...originalProps, encryption: QueueEncryption.KMS })
     cdk.PropertyInjectors.of(stack).add({ constructUniqueId: Queue.PROPERTY_INJECTION_ID, inject })
     createConsumer(stack, 'bus')
 
     expect(getMessageLevels(stack, /DeadLetters has the key .* events that cannot reach the queue are lost/)).toBe(
-      'warning',
+      'refusal',
     )
   })
 
@@ -261,16 +278,16 @@ describe('a ConsumerQueue with KMS encryption', () => {
       { principals: [new AnyPrincipal()], actions: requiredActions },
     ],
     [
-      'a warning if its key policy only adds a Deny statement',
-      'warning',
+      'a refusal if its key policy only adds a Deny statement',
+      'refusal',
       { effect: 'Deny', principals: [new AnyPrincipal()], actions: ['kms:DisableKey'] },
     ],
     [
-      'a warning if its key policy only allows another service',
-      'warning',
+      'a refusal if its key policy only allows another service',
+      'refusal',
       { principals: [new ServicePrincipal('events.amazonaws.com')], actions: requiredActions },
     ],
-  ])('synthesizes with %s', (_, level, statement) => {
+  ])('gets %s', (_, level, statement) => {
     const stack = otherStack()
     const key = new Key(stack, 'Key')
     key.addToResourcePolicy(new PolicyStatement({ resources: ['*'], ...statement }))
@@ -296,7 +313,7 @@ describe('a ConsumerQueue with KMS encryption', () => {
     expect(getMessageLevels(stack, /key/)).toBe(levels)
   })
 
-  it('gets no KMS key warning after the app acknowledges consumerQueueKey', () => {
+  it('synthesizes after the app acknowledges consumerQueueKey', () => {
     const stack = otherStack()
     const consumer = encrypt(stack, 'an aspect', keys['that AWS manages'](stack), () => createConsumer(stack, 'bus'))
     cdk.Annotations.of(consumer).acknowledgeWarning('aurora-outbox-relay:consumerQueueKey')
@@ -315,10 +332,10 @@ describe.each(['created', 'provided by the app'])('an alarm topic that is %s', (
 
   it.each(
     buildCases([
-      ...(origin === 'provided by the app' ? [['a prop', '', '', 'warning', 'warning'] as const] : []),
-      ['an injector', '', '', 'warning', 'warning'],
-      ['an aspect', 'warning', 'warning', 'info', 'warning'],
-      ['an escape hatch', 'warning', 'warning', 'info', 'warning'],
+      ...(origin === 'provided by the app' ? [['a prop', '', '', 'warning', 'refusal'] as const] : []),
+      ['an injector', '', '', 'warning', 'refusal'],
+      ['an aspect', 'refusal', 'refusal', 'info', 'refusal'],
+      ['an escape hatch', 'refusal', 'refusal', 'info', 'refusal'],
     ]),
   )('synthesis emits %s', (_, { way, keyIn, expected }) => {
     const stack = otherStack()

@@ -1,12 +1,14 @@
-// The alarms that an app adds for its own queues.
-import { Duration, Stack } from 'aws-cdk-lib'
+// The alarms for an app's queues.
+import { Duration, Fn, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
+import { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
-import { type CfnQueue, Queue } from 'aws-cdk-lib/aws-sqs'
+import { type CfnQueue, type IQueue, Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
-import { OutboxRelay } from '../../lib/index.js'
+import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
 import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
+import { buildFunctionProps } from './existing-app.js'
 import { getSynthesisMessages, buildOutboxProps, resource, getResourcesByType, temporaryApp } from './synthesis.js'
 
 const env = { account: '111122223333', region: 'eu-central-1' }
@@ -18,12 +20,100 @@ function createShop(props: { env?: typeof env } = { env }) {
   const outbox = new OutboxRelay(
     stack,
     'Outbox',
-    buildOutboxProps(stack, { destinations: { orders: topic }, dashboard: true }),
+    buildOutboxProps(stack, {
+      destinations: { orders: topic },
+      routes: [{ eventType: '*', to: 'orders' }],
+      dashboard: true,
+    }),
   )
   const imported = (region: string, account: string) =>
     Queue.fromQueueArn(stack, 'Queue', `arn:aws:sqs:${region}:${account}:billing`)
   return { app, stack, topic, outbox, imported }
 }
+
+describe("a queue destination's default lag alarm", () => {
+  type Shop = ReturnType<typeof createShop>
+  const TWO_DAYS = 172_800
+
+  const getLagAlarms = (stack: Stack) =>
+    Object.values(getResourcesByType(Template.fromStack(stack), 'AWS::CloudWatch::Alarm'))
+      .map(({ Properties }) => Properties)
+      .filter(({ MetricName }) => MetricName === 'ApproximateAgeOfOldestMessage')
+  const keepFor = (retentionPeriod: Duration) => (shop: Shop) => new Queue(shop.stack, 'Billing', { retentionPeriod })
+
+  it.each<[string, number[], (shop: Shop) => IQueue]>([
+    ["SQS's default retention", [TWO_DAYS], ({ stack }) => new Queue(stack, 'Billing')],
+    ['14 days of retention', [TWO_DAYS], keepFor(Duration.days(14))],
+    ['one hour of retention', [1800], keepFor(Duration.hours(1))],
+    ['an imported ARN', [TWO_DAYS], ({ imported }) => imported(env.region, env.account)],
+    ['an unknown ARN', [TWO_DAYS], ({ stack }) => Queue.fromQueueArn(stack, 'Billing', Fn.importValue('queue'))],
+    ["another account's ARN", [], ({ imported }) => imported(env.region, '444455556666')],
+  ])('for a queue with %s has the thresholds %j', (_, thresholds, createQueue) => {
+    const shop = createShop()
+
+    shop.outbox.addDestination('billing', createQueue(shop))
+
+    expect(getLagAlarms(shop.stack).map(({ Threshold }) => Threshold)).toEqual(thresholds)
+  })
+
+  it('watches the queue, notifies the topic and appears on the dashboard', () => {
+    const { stack, outbox } = createShop()
+    const queue = new Queue(stack, 'Billing')
+
+    outbox.addDestination('billing', queue)
+
+    expect(getLagAlarms(stack)).toMatchObject([
+      {
+        Dimensions: [{ Name: 'QueueName', Value: stack.resolve(queue.queueName) as unknown }],
+        AlarmActions: [stack.resolve(outbox.alarmTopic.topicArn)],
+      },
+    ])
+    const dashboards = getResourcesByType(Template.fromStack(stack), 'AWS::CloudWatch::Dashboard')
+    expect(JSON.stringify(dashboards)).toContain('OutboxConsumerLagAlarmbilling')
+  })
+
+  it('is replaced by addLagAlarm', () => {
+    const { stack, outbox } = createShop()
+    const queue = new Queue(stack, 'Billing')
+    outbox.addDestination('billing', queue)
+
+    outbox.addLagAlarm('billing', queue, Duration.days(3))
+
+    expect(getLagAlarms(stack)).toMatchObject([{ Threshold: 259_200 }])
+  })
+
+  it('is created once if two destinations share the queue', () => {
+    const { stack, outbox } = createShop()
+    const queue = new Queue(stack, 'Billing')
+
+    outbox.addDestination('billing', queue)
+    outbox.addDestination('replays', queue)
+
+    expect(getLagAlarms(stack)).toHaveLength(1)
+  })
+
+  it("is omitted for a ConsumerQueue's queue, which has its own", () => {
+    const { stack, topic, outbox } = createShop()
+    const handler = new LambdaFunction(stack, 'Stock', buildFunctionProps())
+    const { alarmTopic } = outbox
+    const { queue } = new ConsumerQueue(stack, 'Queue', { from: topic, events: ['OrderPlaced'], handler, alarmTopic })
+
+    outbox.addDestination('stock', queue)
+
+    expect(getLagAlarms(stack)).toMatchObject([{ Threshold: 600 }])
+  })
+
+  // Otherwise, a rollback would have to remove an export that is in use.
+  it("does not require an additional export from the queue's stack", () => {
+    const { app, stack, outbox } = createShop()
+    const data = new Stack(app, 'Data', { env })
+
+    outbox.addDestination('billing', new Queue(data, 'Billing'))
+
+    expect(getLagAlarms(stack)).toHaveLength(1)
+    expect(JSON.stringify(Template.fromStack(data).findOutputs('*'))).not.toContain('QueueName')
+  })
+})
 
 describe('addLagAlarm', () => {
   it('adds a dashboard alarm that fires when the consumer stops and clears when it catches up', () => {

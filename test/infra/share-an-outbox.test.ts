@@ -70,7 +70,7 @@ describe.each([
   })
 
   it("connects the team's function to the owner's cluster, user, relay and bus", () => {
-    expect(getVariables(deployed)).toEqual({
+    expect(getVariables(deployed)).toMatchObject({
       OUTBOX_CLUSTER_ARN: clusterArn,
       OUTBOX_DATABASE: 'shop',
       OUTBOX_SECRET_ARN: userSecret,

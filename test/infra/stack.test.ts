@@ -204,8 +204,10 @@ describe('every alarm', () => {
       getResourcesByType(exampleTemplate({ profile, tickMinutes, ...changes }), 'AWS::CloudWatch::Alarm'),
     )
 
-    expect(alarms).not.toEqual([])
-    for (const { Properties } of alarms) {
+    // SQS reports a queue's age regardless of the schedule.
+    const scheduledAlarms = alarms.filter(({ Properties }) => Properties.Namespace !== 'AWS/SQS')
+    expect(scheduledAlarms).not.toEqual([])
+    for (const { Properties } of scheduledAlarms) {
       expect(Properties.Period).toBeGreaterThanOrEqual(tickMinutes * 60)
     }
   })

@@ -8,6 +8,7 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { OutboxDestination, type OutboxRelayProps } from '../../lib/index.js'
 import { OutboxRelayStack } from '../../lib/stack/outbox-relay-stack.js'
 import { parseStackConfig } from '../../src/config/file/parse.js'
+import { ConfigurationError } from '../../src/core/model/errors.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 
 /** A resource in a CloudFormation template. */
@@ -159,4 +160,16 @@ export function policyStatements(template: Template, type: string): readonly Rea
 export function getSynthesisMessages(stack: Stack): readonly string[] {
   const { messages } = (stack.node.root as App).synth().getStackArtifact(stack.artifactId)
   return messages.map(({ level, entry }) => `${level}: ${entry.data as string}`)
+}
+
+/** Like `getSynthesisMessages`, but returns only `refusal: <text>` if synthesis refuses the app. */
+export function getSynthesisOutcome(stack: Stack): readonly string[] {
+  try {
+    return getSynthesisMessages(stack)
+  } catch (error) {
+    if (error instanceof ConfigurationError) {
+      return [`refusal: ${error.message}`]
+    }
+    throw error
+  }
 }

@@ -16,16 +16,28 @@ interface IntendedDifference {
 /** Each entry also needs a line in the changelog or the upgrade notes. */
 const intendedDifferences: readonly IntendedDifference[] = [
   {
-    release: '498bfa1c',
-    reason: 'The migration and the user no longer depend on a conditional reader, or on parts that depend on them.',
-    combination: / (conditionalReader|clusterSubclass|proxyAfterUser)$/,
-    location: /\.Resources\.\w*(Migration|Login)\w+\.DependsOn$/,
+    release: 'c23bd736',
+    reason: 'Each queue destination has a lag alarm.',
+    combination: /^(ordered|direct) /,
+    location: /\.Resources\.\w*ConsumerLagAlarmbilling\w+$/,
   },
   {
-    release: '498bfa1c',
-    reason: "CloudWatch can publish to an alarm topic that the app's own copy of the CDK created.",
-    combination: /^shop \w+ secondCdk$/,
-    location: /\.Resources\.AlarmsPolicy\w+\.Properties\.PolicyDocument\.Statement$/,
+    release: 'c23bd736',
+    reason: 'A FIFO consumer has no "Consumer failing" alarm.',
+    combination: /^ordered /,
+    location: /\.Resources\.\w*StockQueueConsumerFailingAlarm\w+$/,
+  },
+  {
+    release: 'c23bd736',
+    reason: "The alarm for dropped events also counts the messages that a topic can't filter.",
+    combination: /^ordered /,
+    location: /\.Resources\.\w*StockQueueDroppedEventsAlarm\w+\.Properties\./,
+  },
+  {
+    release: 'c23bd736',
+    reason: 'A variable tells sqsHandler that Lambda reads its responses for a ConsumerQueue.',
+    combination: /^(shop|ordered) /,
+    location: /\.Resources\.\w*Stock\w+\.Properties\.Environment(\.Variables\.OUTBOX_CONSUMER_QUEUE_\w+)?$/,
   },
 ]
 

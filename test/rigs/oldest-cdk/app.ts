@@ -1,6 +1,6 @@
 // An app with every profile and connection. run.ts synthesizes it using the oldest and the current CDK.
 import assert from 'node:assert'
-import { App, Aspects, CfnResource, Duration, Fn, Stack } from 'aws-cdk-lib'
+import { Annotations, App, Aspects, CfnResource, Duration, Fn, Stack } from 'aws-cdk-lib'
 import { SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
 import { EventBus, Match } from 'aws-cdk-lib/aws-events'
 import { ServicePrincipal } from 'aws-cdk-lib/aws-iam'
@@ -81,6 +81,7 @@ for (const profile of ['continuous', 'drain', 'on-demand'] as const) {
       routes: [{ eventType: '*', to: 'bus' }],
       canary: true,
       dashboard: true,
+      alarms: { consumers: { stock: ['OrderPlaced'] } },
     }
     const outbox = new OutboxRelay(stack, 'Outbox', connection === 'data-api' ? props : { ...props, connection })
     outbox.addLagAlarm('queue', queue)
@@ -171,7 +172,7 @@ for (const keyLocation of ['same', 'earlier']) {
   assert.throws(() => addConsumer(createScratchStack(), 40, 999 * 40 + 1), /SQS allows 1000 attempts/)
 }
 
-// A route cuts off a consumer, another never applies, and the handler outlasts the visibility timeout.
+// A route cuts off a consumer, a source is misspelled, and the handler outlasts the visibility timeout.
 {
   const stack = new Stack(app, 'mistakes', { env })
   const { alarmTopic } = new OutboxRelay(stack, 'Outbox', {
@@ -179,7 +180,6 @@ for (const keyLocation of ['same', 'earlier']) {
     destinations: { bus: new EventBus(stack, 'Bus', { eventBusName: 'mistakes' }), queue: new Queue(stack, 'Queue') },
     routes: [
       { eventType: 'Order*', to: 'queue' },
-      { eventType: 'OrderPaid', to: 'bus' },
       { eventType: 'InvoiceSent', to: 'bus' },
       { eventType: '*', to: 'bus' },
     ],
@@ -196,6 +196,12 @@ for (const keyLocation of ['same', 'earlier']) {
 
   const resource = handler.node.defaultChild as CfnResource
   resource.addPropertyOverride('Timeout', 300)
+
+  // Each loss is refused until the app acknowledges it.
+  for (const id of ['routedElsewhere:OrderPlaced', 'otherSource:InvoiceSent']) {
+    assert.throws(() => stack.node.findChild('Outbox').node.validate(), new RegExp(id))
+    Annotations.of(stack).acknowledgeWarning(`aurora-outbox-relay:${id}`)
+  }
 }
 
 new OutboxRelayStack(app, 'from-a-file', {

@@ -117,19 +117,12 @@ const steps: readonly Step[] = [
     },
   },
   {
-    name: 'mistakes in routes, sources and timeouts cause warnings',
+    name: 'an app that acknowledges its refusals gets only its other warnings',
     check() {
-      const ids = [
-        'routedElsewhere:OrderPlaced',
-        'otherSource:InvoiceSent',
-        'unreachableRoute',
-        'visibilityTimeoutTooShort',
-      ]
       const messages = oldest.get('mistakes')?.messages.join('\n') ?? ''
-      for (const id of ids) {
-        assert.ok(messages.includes(`[ack: aurora-outbox-relay:${id}]`), `${id} is missing from: ${messages}`)
-      }
-      return Promise.resolve(ids.join(', '))
+      const ids = messages.match(/(?<=\[ack: aurora-outbox-relay:)[^\]]+/g) ?? []
+      assert.deepStrictEqual([...new Set(ids)], ['visibilityTimeoutTooShort'])
+      return Promise.resolve('visibilityTimeoutTooShort')
     },
   },
   {
