@@ -1,5 +1,5 @@
 import { ConsumerQueue, DataApiUser } from 'aurora-outbox-relay/cdk'
-import { type App, Duration, Stack } from 'aws-cdk-lib'
+import { type App, Stack } from 'aws-cdk-lib'
 import { orderPlaced } from '../src/events.js'
 import { addFunction } from './function.js'
 import type { ShopStack } from './shop-stack.js'
@@ -15,7 +15,6 @@ export class WarehouseStack extends Stack {
       events: [orderPlaced],
       handler,
       alarmTopic,
-      retryFor: Duration.hours(6),
     })
   }
 }

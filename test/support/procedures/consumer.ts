@@ -5,8 +5,8 @@ import type { ShopDatabase } from './database.js'
 /** Each event's payload contains its index in `shop.committed`. */
 export type ShopMessage = Pick<ReceivedEvent<{ readonly n: number }>, 'id' | 'replayid' | 'data'>
 
-/** What a consumer does with each event type. `*` stands for all other types. */
-export type Handlers = Readonly<Record<string, 'apply' | 'ignore' | 'throw'>>
+/** What a consumer does with each event type. `*` stands for all other types. Only `ignore` records a skipped event. */
+export type Handlers = Readonly<Record<string, 'apply' | 'ignore' | 'omit' | 'throw'>>
 
 const HANDLER_FAILURE = new Error('the handler failed')
 
@@ -49,10 +49,14 @@ export class Consumer {
       try {
         await handle(message as ReceivedEvent)
       } catch (error) {
-        if (error === HANDLER_FAILURE) {
+        const hasNoHandler = error instanceof Error && error.message.includes('has no handler')
+        if (error === HANDLER_FAILURE || (hasNoHandler && this.keepsOrder)) {
           return
         }
-        throw error
+        // On a standard queue, a message without a handler moves to the dead-letter queue and blocks nothing.
+        if (!hasNoHandler) {
+          throw error
+        }
       }
       this.#received.splice(this.#received.indexOf(message), 1)
     }
@@ -96,6 +100,7 @@ export class Consumer {
     const actions = {
       apply: (event: ReceivedEvent) => Promise.resolve(this.effects.push(event as ShopMessage)),
       ignore: () => Promise.resolve(),
+      omit: null,
       throw: () => Promise.reject(HANDLER_FAILURE),
     }
     if (!this.hasInbox) {

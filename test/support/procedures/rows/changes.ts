@@ -29,7 +29,7 @@ export const changeRows: readonly Row[] = [
       return {
         prose: [
           [/Deploy the outbox/, deployOutbox],
-          [/Deploy \[the consumer/, () => (shop.consumer('accounting').isRunning = true)],
+          [/Deploy the consumer and/, () => (shop.consumer('accounting').isRunning = true)],
           DECLARATION_STEP,
           // The rows for repair-a-consumer.md cover earlier events.
           [/pause that topic/, nothing],

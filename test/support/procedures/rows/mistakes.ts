@@ -28,6 +28,9 @@ function buildRepairRow(title: string, makeMistake: (shop: Shop) => Promise<Mist
     async cause(shop) {
       const date = await shop.now()
       const { consumer, destination, correct, copyRecords = nothing, ...expectations } = await makeMistake(shop)
+      const omitOtherTypes = () => {
+        shop.consumer(consumer).handlers = { ...shop.consumer(consumer).handlers, '*': 'omit' }
+      }
       const repeatReplay = async ({ commands, run }: Reader) => {
         await shop.passADay()
         await run(commands[0]!.code)
@@ -38,6 +41,7 @@ function buildRepairRow(title: string, makeMistake: (shop: Shop) => Promise<Mist
         values: { '<name>': destination, '--to': consumer, '<date>': date },
         prose: [
           [/Correct the routes/, correct],
+          [/add `'\*': null`/, omitOtherTypes],
           [/queue a destination/, () => shop.deploy({ [consumer]: shop.targets.destinationOf(consumer) })],
           [/copy its inbox records/, copyRecords],
           [/repeat the replay/, repeatReplay],
@@ -81,7 +85,7 @@ export const mistakeRows: readonly Row[] = [
       intended: limitToTypes('search', 'OrderPlaced', 'OrderCreated'),
     }
   }),
-  buildRepairRow("a rollback deleted a type's waiting messages", async (shop) => {
+  buildRepairRow("a rollback's filter dropped a type's events", async (shop) => {
     shop.traffic = [...shop.traffic, { type: 'OrderPaid', key: 'order-1' }]
     await addSubscriber(shop, 'warehouse', 'ordered', { OrderPlaced: 'apply', OrderPaid: 'throw' })
     await shop.work()
