@@ -310,10 +310,8 @@ describe('the database option', () => {
     onTestFinished(() => pool.promise().end())
     return pool
   }
-  const kyselyTransaction = Object.create(
-    new Kysely({ dialect: new PostgresDialect({ pool: new pg.Pool({ connectionString: url }) }) }),
-    { isTransaction: { value: true } },
-  ) as object
+  const kysely = new Kysely({ dialect: new PostgresDialect({ pool: new pg.Pool({ connectionString: url }) }) })
+  const kyselyTransaction = Object.create(kysely, { isTransaction: { value: true } }) as object
 
   it.for<[string, { createInbox(options: never): unknown }, () => unknown, string]>([
     ['a pg.Client', onPg, () => new pg.Client(url), 'requires a pg.Pool'],
@@ -325,7 +323,7 @@ describe('the database option', () => {
     ['a Kysely transaction', onKysely, () => kyselyTransaction, 'pass it to inbox.once'],
     ["Prisma's pool", onPrisma, createCallbackPool, 'a Prisma client'],
     ['a plain pool on /sql', onSql, createCallbackPool, '/pg, /mysql2 or /prisma'],
-    ['Kysely on /sql', onSql, () => kyselyTransaction, 'without calling the callback'],
+    ['Kysely on /sql', onSql, () => kysely, 'without calling the callback'],
   ])('causes a ConfigurationError that says what to pass if it is %s', async ([, library, create, advice]) => {
     const misconfigured = library.createInbox({ consumer: CONSUMER, database: create() } as never) as typeof inbox
 

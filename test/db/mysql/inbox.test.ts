@@ -1,5 +1,6 @@
 import { afterAll } from 'vitest'
-import { createDataApiDatabase, createRdsDataClient } from '../../../src/client/drivers/data-api.js'
+import { createRdsDataClient } from '../../../src/client/drivers/data-api.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
 import { describeInbox, INBOX_SCHEMA } from '../contracts/inbox-contract.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 
