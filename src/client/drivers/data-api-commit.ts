@@ -52,14 +52,13 @@ function createCommitMiddleware(hooks: SdkHooks): Middleware {
       }
 
       const input = call.input as TransactionInput
-      switch (commandName) {
-        case 'CommitTransactionCommand':
-          return commit(input, send, hooks)
-        case 'RollbackTransactionCommand':
-          return rollBack(input, send)
-        default:
-          return rollsBack(commandName, input.sql) ? send() : execute(input, send, hooks)
+      if (commandName === 'CommitTransactionCommand') {
+        return commit(input, send, hooks)
       }
+      if (commandName === 'RollbackTransactionCommand') {
+        return rollBack(input, send)
+      }
+      return rollsBack(commandName, input.sql) ? send() : execute(input, send, hooks)
     }
 }
 

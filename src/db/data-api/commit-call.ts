@@ -5,6 +5,8 @@ import type { DataApiTransaction } from './transaction.js'
 export interface CommitCall {
   /** The number of running inbox handlers, which must not commit. */
   runningHandlers: number
+  /** Only set during the synchronous part of `commitAsOwner`. */
+  isOwnerCalling?: boolean
   isConfirmed: boolean
   /** Set if the call failed after it was sent, so it might have taken effect. */
   failure?: { readonly error: SqlError; readonly sentAtMs: number }
@@ -15,6 +17,17 @@ export const commitCalls: WeakMap<DataApiTransaction | SqlError, CommitCall> = n
 
 export const findCommitCall = (tx: DataApiTransaction): CommitCall | undefined =>
   commitCalls.get(tx) ?? commitCalls.get(tx.lostBy() ?? tx)
+
+/** Commits for `database.transaction`, whose commit waits for any running handlers instead of being rejected. */
+export function commitAsOwner(tx: DataApiTransaction): Promise<void> {
+  const commitCall: Partial<CommitCall> = commitCalls.get(tx) ?? {}
+  commitCall.isOwnerCalling = true
+  try {
+    return tx.commit()
+  } finally {
+    commitCall.isOwnerCalling = false
+  }
+}
 
 /** Aborts the transaction if `work` calls `commit`. Has no effect on a stub or a wrapper. */
 export async function withoutCommit<Value>(tx: DataApiTransaction, work: () => Promise<Value>): Promise<Value> {
