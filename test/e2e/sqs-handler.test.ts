@@ -144,7 +144,7 @@ it('sqsHandler handles an event again once per new replay ID', async () => {
   expect(replayIds).toEqual([undefined, 'r1', 'r2'])
 })
 
-it('sqsHandler passes unregistered event types except OutboxCanary to the * handler, or skips them if there is none', async () => {
+it('sqsHandler passes unregistered event types except OutboxCanary to the * handler, or skips them if it is null', async () => {
   const sendEvents = () =>
     Promise.all([
       send(cloudEvent('a', 'Reserved')),
@@ -153,7 +153,7 @@ it('sqsHandler passes unregistered event types except OutboxCanary to the * hand
     ])
 
   await sendEvents()
-  expect(await invoke('queue', sqsHandler(inbox, { Reserved: reserve }))).toHaveLength(3)
+  expect(await invoke('queue', sqsHandler(inbox, { Reserved: reserve, '*': null }))).toHaveLength(3)
   expect(await readStock()).toEqual(['a'])
 
   await sendEvents()
@@ -287,9 +287,11 @@ describe('handler selection in sqsHandler', () => {
     const reason: unknown = expect.stringContaining('the handler for Reserved is registered as "Reservd"')
     const bodies = [cloudEvent('a', 'Reserved'), cloudEvent('b', 'Other')]
 
-    expect(await collectFailures({ Reservd: reserve }, ...bodies)).toEqual([reason])
+    expect(await collectFailures({ Reservd: reserve, '*': null }, ...bodies)).toEqual([reason])
     expect(await collectFailures({ Reservd: reserve, '*': addAs('any') }, ...bodies)).toEqual([reason])
-    expect(await collectFailures({ Reserved: reserve }, ...bodies)).toEqual([])
+    expect(await collectFailures({ Reserved: reserve }, ...bodies)).toEqual([
+      expect.stringContaining('Other has no handler'),
+    ])
     expect(await readStock()).toEqual(['any b', 'a'])
   })
 
