@@ -91,7 +91,9 @@ const libraries: Readonly<Record<string, Library>> = {
 }
 
 let planId = 0
-beforeEach(() => void planId++)
+beforeEach(() => {
+  planId++
+})
 
 const insertMark = (mark: string): string => `INSERT INTO marks VALUES (${planId}, '${mark}')`
 const listStored = async (): Promise<string[]> => (await database.storedBy(planId)).toSorted()
@@ -133,7 +135,7 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
     test("fails a handler that catches the error, but not the event's next delivery", async () => {
       const inbox = library.createInbox()
 
-      await expect(inbox.handle(`message/${planId}`, catchFailure)).rejects.toThrow()
+      await expect(inbox.handle(`message/${planId}`, catchFailure)).rejects.toBeInstanceOf(Error)
       await inbox.handle(`message/${planId}`, placeOrder)
 
       expect(await listStored()).toEqual(['change', 'event', 'record of message'])
@@ -199,6 +201,17 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
     expect(await listStored()).toEqual([])
   })
 
+  test('a first write in a transaction that an error has aborted makes the commit throw', async ({ skip }) => {
+    skip(isMysql, 'MySQL rolls back only the statement')
+
+    const result = library.transaction(async (tx) => {
+      await library.send(tx, 'SELECT missing').catch(ignore)
+      await library.createOutbox().write(tx, [buildEvent()]).catch(ignore)
+    })
+
+    expect(await result.catch(printError)).toContain(FAILED_WRITE)
+  })
+
   // These are the counts of release 0.18.0. MySQL reads a key's ID separately, and /sql asks mysql2 for its status.
   test.for([
     { description: 'one event', build: () => [buildEvent()], mysqlLookups: 0 },
@@ -229,7 +242,9 @@ describe("the driver's connection after a failed write", () => {
   const failOn = async (connection: Connection): Promise<void> => {
     await connection.query('BEGIN')
     await connection.query(insertMark('lost change'))
-    await expect(driver.createOutbox().write(connection as never, [buildEvent({ eventType: '' })])).rejects.toThrow()
+    await expect(driver.createOutbox().write(connection as never, [buildEvent({ eventType: '' })])).rejects.toThrow(
+      'eventType',
+    )
   }
   const checkOut = async (): Promise<Connection> => {
     const connection = await connect()
@@ -259,8 +274,23 @@ describe("the driver's connection after a failed write", () => {
     expect(await listStored()).toEqual(['change'])
   })
 
+  test.runIf(isMysql)('can roll back an XA transaction', async () => {
+    const connection = await checkOut()
+    await connection.query("XA START 'failed'")
+    await driver
+      .createOutbox()
+      .write(connection as never, [buildEvent({ eventType: '' })])
+      .catch(ignore)
+
+    for (const sql of ["XA END 'failed'", "XA ROLLBACK 'failed'", 'BEGIN', insertMark('change'), 'COMMIT']) {
+      await connection.query(sql)
+    }
+
+    expect(await listStored()).toEqual(['change'])
+  })
+
   test.runIf(isMysql)('can commit without BEGIN after a reset', async () => {
-    const connection = await mysql.createConnection(mysqlOptions).promise()
+    const connection = mysql.createConnection(mysqlOptions).promise()
     onTestFinished(() => connection.end())
     await failOn(connection as never)
 

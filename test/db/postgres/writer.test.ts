@@ -105,13 +105,15 @@ describe('a transaction', () => {
 })
 
 describe('a transaction with a transient failure', () => {
+  const RETRY = { maxAttempts: 3 }
+
   test('is retried even if its callback wraps the error', async () => {
     service.server.inject({ operation: 'Execute', match: 'INSERT INTO orders', fault: { kind: 'reset' } })
     await service.database.transaction(async (tx) => {
       await tx.execute(insertOrder, { id: 1 }).catch((cause: unknown) => {
         throw new Error('order failed', { cause })
       })
-    })
+    }, RETRY)
     expect(await countRows()).toMatchObject({ orders: 1 })
   })
 
@@ -120,7 +122,7 @@ describe('a transaction with a transient failure', () => {
     await service.database.transaction(async (tx) => {
       await tx.execute(insertOrder, { id: 1 }).catch(() => undefined)
       await outbox.write(tx, [orderCreated(1)])
-    })
+    }, RETRY)
     expect(await countRows()).toEqual({ orders: 1, events: 1, queued: 1 })
   })
 
@@ -132,9 +134,11 @@ describe('a transaction with a transient failure', () => {
       kind: 'transaction-lost',
     })
     expect(listCalls().filter((call) => call === 'BeginTransaction')).toHaveLength(1)
-    await expect(service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }))).rejects.toMatchObject({
-      kind: 'transaction-lost',
-    })
+    await expect(service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }), RETRY)).rejects.toMatchObject(
+      {
+        kind: 'transaction-lost',
+      },
+    )
     expect(listCalls().filter((call) => call === 'BeginTransaction')).toHaveLength(4)
     expect(await countRows()).toMatchObject({ orders: 0 })
   })
@@ -157,7 +161,7 @@ describe('a transaction with a transient failure', () => {
         }
         await met
         await tx.execute('UPDATE orders SET id = id WHERE id = :id', { id: second })
-      })
+      }, RETRY)
 
     const transactions = [touch(1, 2), touch(2, 1)]
     await Promise.all(transactions)
