@@ -18,7 +18,9 @@ test('recordTransaction records events even with fake timers and a second copy o
   const keyed = orderPlaced(order, { idempotencyKey: 'k' })
   const dated = { eventType: 'Due', payload: { at: new Date(0) }, headers: { a: 'b' }, availableAt: new Date(5) }
 
-  const { value: ids, events } = await recordTransaction(tx, () => copy.write(tx, [keyed, dated, keyed]))
+  const { value: ids, events } = await recordTransaction(tx, () =>
+    copy.write(tx, [keyed, dated, keyed], { onDuplicate: 'skip' }),
+  )
 
   expect(events).toStrictEqual([
     { id: ids[0], eventType: 'OrderPlaced', payload: order, idempotencyKey: 'k' },
