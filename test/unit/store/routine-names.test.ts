@@ -64,11 +64,11 @@ describe('a public MySQL routine', () => {
     requirePublicRoutines([`mysql ${names['send_row']}`], listPublicRoutines({ files }))
   }
 
-  test('fails the backward compatibility check if a routine that it calls changes', () => {
+  test('fails the check of public routines if a routine that it calls changes', () => {
     expect(() => check(send, helper.replace('1', '2'))).toThrow(`would be lost: mysql ${names['send_row']}.`)
   })
 
-  test('passes the backward compatibility check after a change if its released version is also kept', () => {
+  test('passes the check of public routines after a change if its released version is also kept', () => {
     expect(() => check(send, helper.replace('1', '2'), ...installed)).not.toThrow()
   })
 })
