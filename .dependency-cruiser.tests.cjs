@@ -1,10 +1,10 @@
-// The import rules for the tests, rigs, benchmarks and scripts. `npm run imports` checks them.
+// The import rules for the tests, rigs, benchmarks and scripts. `npm run lint` checks them.
 
 /** What a rig may import from another rig. These files are its subject matter, not plumbing. */
 const sharedByRigs = [
   'chaos/(consumers/effects|engine/sql|evidence|(lambda-|process-)?fleet|operations|options|random|writers)',
   'deploy-check/(adapt-templates|cdk|ministack|site)',
-  'releases/(build-release|baseline/(facts|resources))',
+  'releases/build-release',
   'simulator/(clock|database|mysql|postgres)',
 ].map((files) => `^test/rigs/${files}\\.(ts|mjs)$`)
 

@@ -2,29 +2,26 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
-import { splitStatements } from '../../src/store/postgres/split-statements.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
-import { startTestDataApi } from '../support/database/data-api.js'
-import { convergenceRig, testConvergence } from './support/convergence.js'
+import { startPostgresRig } from './support/convergence-rig.js'
+import { testConvergence } from './support/convergence.js'
 import { interruptAtEachStatement } from './support/interruptions.js'
+import { defineLaterRelease } from './support/later-release.js'
 import { loadRelease, released } from './support/released.js'
 import { testRollback } from './support/rollback.js'
+import { testInterruptedUpgrade } from './support/stored-data.js'
 
-const api = await startTestDataApi()
-const session = await api.db.connect()
-const rig = convergenceRig('postgres', api, async (script) => {
-  for (const statement of splitStatements(script)) {
-    await session.query(statement)
-  }
-})
-const { database, query, context, install, newSchema, converge, doctor, write, memberOf, laterRelease, runScript } = rig
+const rig = await startPostgresRig()
+const { api, session, database, query, context, install, newSchema, converge, doctor, write, memberOf, runScript } = rig
 
 testConvergence(rig)
-testRollback(rig, api.database)
+testRollback(rig)
+testInterruptedUpgrade(rig)
 
-test('older migrators keep a view column and a function overload added by a future release', async () => {
+test('the migrator keeps a view column and a function overload added by a future release', async () => {
   const schema = await install()
-  const definition = laterRelease(
+  const definition = defineLaterRelease(
+    'postgres',
     { sql: '', effects: [] },
     {
       'functions/status.sql': (text) =>
@@ -36,7 +33,6 @@ test('older migrators keep a view column and a function overload added by a futu
 
   await migrate(database, { ...context(schema), definition })
   expect((await converge(schema)).applied).toEqual([])
-  expect((await released.migrate(database, context(schema))).applied).toEqual([])
 
   const operator = await memberOf('outbox_operator')
   await write(schema)

@@ -14,7 +14,7 @@ import {
 export const MOVING =
   'The destination has been renamed, and its backlog is being moved. If no migration is running, run it again'
 
-const UNSUBSCRIBED =
+export const UNSUBSCRIBED =
   'The bus or topic is new to this outbox, and may have no subscribers. Subscribe the consumers to it, and then resume. It replaces '
 
 const RETURNING =

@@ -9,7 +9,7 @@ import { detectEngineName } from '../shared/engine-name.js'
 import { integer, text } from '../shared/row.js'
 
 /** The audit log action for reusing a former destination name. Later releases read it, so it must not change. */
-const REUSE_NAME = 'reuse-name'
+export const REUSE_NAME = 'reuse-name'
 
 /** `renames` maps all former names to their current ones. */
 export async function recordEarlierRenames(

@@ -1,5 +1,5 @@
 // Installs the package into fresh projects, from its tarball and from its git URL, and uses it there.
-//   npm run install-check -- [--manager npm|pnpm] [--checkout <folder>]
+//   npx tsx test/rigs/releases/install-check.ts [--manager npm|pnpm] [--checkout <folder>]
 // It needs a package registry. Commit first: the tarball has the working tree, and the git URL has HEAD.
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
@@ -13,7 +13,6 @@ import manifest from '../../../package.json' with { type: 'json' }
 import { listenLocally } from '../../../scripts/support/ports.js'
 import type { Step } from '../../../scripts/support/steps.js'
 import { openWorkspace } from '../../../scripts/support/workspace.js'
-import { readManifest } from './baseline/built-package.js'
 
 const INSTALL_COMMANDS: Readonly<Record<string, readonly string[]>> = {
   npm: ['npm', 'install', '--no-audit', '--no-fund', '--prefer-offline'],
@@ -145,7 +144,8 @@ const steps: readonly Step[] = [
   {
     name: 'TypeScript 5 with --module commonjs finds every entry point',
     async check() {
-      const modules = Object.keys(readManifest(checkout).exports).filter((name) => !name.endsWith('.json'))
+      const { exports } = JSON.parse(await readFile(path.join(checkout, 'package.json'), 'utf8')) as typeof manifest
+      const modules = Object.keys(exports).filter((name) => !name.endsWith('.json'))
       const imports = modules.map(
         (name, index) => `import type * as module${index} from '${path.posix.join(manifest.name, name)}'`,
       )

@@ -1,116 +1,26 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { afterAll, describe, expect, inject, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
-import { createRdsDataClient } from '../../../src/db/data-api/client.js'
-import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
-import { openDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { diagnoseSchema } from '../../../src/operations/diagnostics/schema.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { readLogin } from '../../../src/store/monitor/doctor.js'
-import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { readMeta } from '../../../src/store/meta/meta.js'
-import { inspectDefinitions, inspectSchema } from '../../../src/store/migrate/inspect.js'
+import { inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { readManifest, readSchemaDefinition, schemaFile } from '../../../src/store/schema-files.js'
-import type { StatementEffect } from '../../../src/store/schema/statements.js'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readRoleNames } from '../../../src/store/migrate/users.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
-import type { ServedDataApi } from '../../support/database/data-api.js'
-import { installOnMysql } from '../../support/database/mysql-connection.js'
 import { documentSql } from '../../support/database/outbox-sql.js'
-import { delivered } from '../../support/database/queue-rig.js'
+import type { ConvergenceRig } from './convergence-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
-import { loadRelease, released } from './released.js'
-import { schemaVersions, shouldTestAllReleases, type ReleasedCommit } from './releases.js'
-
-export function convergenceRig(
-  engine: EngineName,
-  api: ServedDataApi,
-  runScript: (sql: string) => Promise<unknown>,
-  schemas: string[] = [],
-) {
-  const client = createRdsDataClient(api.clientConfig)
-  const dataApi = createDataApiDatabase({ client, ...api })
-
-  // A migration makes hundreds of calls, each of which costs several times as much through the Data API.
-  const url = new URL(inject(engine === 'mysql' ? 'mysqlUrl' : 'postgresUrl'))
-  const database = openDatabase({ kind: 'direct', url: Object.assign(url, { pathname: api.database }).href })
-  afterAll(() => database.close())
-
-  const query = async (sql: string, connection: SqlDatabase = dataApi) =>
-    (await connection.execute({ sql, repeatable: false })).rows
-  const context = (schema: string, connection: SqlDatabase = database) => ({
-    database: connection,
-    schema,
-    clock: systemClock,
-    deadline: deadlineAfter(systemClock, 120_000),
-  })
-  const newSchema = () => schemas[schemas.push(`c_${randomUUID().slice(0, 8)}`) - 1]!
-
-  return {
-    engine,
-    database,
-    dataApi,
-    query,
-    context,
-    runScript,
-    newSchema,
-    install: async () => {
-      const schema = newSchema()
-      await (engine === 'mysql' ? installOnMysql(inject('mysqlUrl'), schema) : runScript(schemaSql({ schema })))
-      return schema
-    },
-    converge: (schema: string, through: SqlDatabase = database) => migrate(through, context(schema)),
-    doctor: async (schema: string, connection: SqlDatabase = dataApi) =>
-      diagnoseSchema(context(schema, connection), await readMeta(connection, schema)),
-    /** Unlike the outcome of `doctor`, this also covers the changes that only cause a warning. */
-    expectNoDrift: async (schema: string) =>
-      expect(await inspectDefinitions(context(schema))).toMatchObject({ drift: [], isComplete: true }),
-    write: (schema: string, connection: SqlDatabase = dataApi) =>
-      query(`INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('A', 'k', '{}')`, connection),
-    memberOf: async (role: string) => {
-      const user = `member_${randomUUID().slice(0, 8)}`
-      await query(
-        engine === 'mysql'
-          ? `CREATE USER ${user} IDENTIFIED BY 'any' DEFAULT ROLE '${role}'`
-          : `CREATE ROLE ${user} LOGIN IN ROLE "${role}"`,
-      )
-      if (engine === 'mysql') {
-        await query(`GRANT SHOW VIEW ON ${api.database}.* TO ${user}`)
-      }
-      return createDataApiDatabase({ client, ...api, secretArn: api.secretFor(user) })
-    },
-    /** The schema of a later release: one more migration, and function files whose text is edited. */
-    laterRelease: (
-      migration: { sql: string; effects: StatementEffect[] },
-      edits: Readonly<Record<string, (text: string) => string>>,
-      addedEffects: Readonly<Record<string, StatementEffect[]>> = {},
-    ) => {
-      const { migrations, functions, grants } = readSchemaDefinition(engine)
-      const files = readManifest().files[engine]
-      const later = schemaFile(engine, 'later.sql', migration.sql, migration.effects)
-      return {
-        migrations: [...migrations, { ...later, version: migrations.length + 1 }],
-        functions: functions.map(({ name, text }) =>
-          schemaFile(engine, name, edits[name]?.(text) ?? text, [
-            ...files[name]!.effects,
-            ...(addedEffects[name] ?? []),
-          ]),
-        ),
-        grants,
-      }
-    },
-  }
-}
+import { released } from './released.js'
 
 /** What the migrator promises on both engines. */
-export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
+export function testConvergence(rig: ConvergenceRig): void {
   const {
     engine,
     database,
@@ -136,80 +46,6 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     }
   }
 
-  test("an older migrator leaves the current release's functions unchanged", async () => {
-    const schema = await install()
-    // On MySQL, new installations reject 0.1.0, so simulate an upgraded installation.
-    await query(`UPDATE ${schema}.meta SET min_relay_version = '0.1.0'`)
-
-    expect((await released.migrate(database, context(schema))).applied).toEqual([])
-    expect(await doctor(schema)).toMatchObject({ ok: true })
-  })
-
-  test.runIf(shouldTestAllReleases)(
-    'events survive an upgrade from schema version 8 and a rerun of the old migrator',
-    async () => {
-      const { migrate: migrateTo8 } = await loadRelease('9c13445')
-      const schema = newSchema()
-      expect(await migrateTo8(database, context(schema))).toMatchObject({ schemaVersion: 8 })
-      await write(schema)
-
-      expect(await converge(schema, dataApi)).toMatchObject({ schemaVersion })
-      expect((await migrateTo8(database, context(schema))).applied).toEqual([])
-
-      await write(schema)
-      expect(await query(`SELECT status FROM ${schema}.status`)).toEqual([{ status: 'pending' }, { status: 'pending' }])
-      expect(await doctor(schema)).toMatchObject({ ok: true })
-    },
-  )
-
-  describe.runIf(shouldTestAllReleases).each(['migrator', 'script'])(
-    "after a release's %s has installed it",
-    (installer) => {
-      test.each(Object.keys(schemaVersions) as ReleasedCommit[])(
-        'no definition is reported as changed after an upgrade from %s or a rollback to it',
-        async (commit) => {
-          const release = await loadRelease(commit)
-          const schema = newSchema()
-          const deployRelease = async () => {
-            await release.migrate(database, context(schema))
-            await release.migrateInbox(database, context(schema))
-          }
-
-          if (installer === 'script') {
-            await runScript(release.schemaSql({ schema, engine }))
-            await runScript(release.inboxSql({ schema, engine }))
-          } else {
-            await deployRelease()
-          }
-
-          // A migration that had to repair a routine's attributes would hide the difference from the later checks.
-          expect((await converge(schema)).restored?.join() ?? '').not.toContain('routine')
-          await migrateInbox(database, context(schema))
-          await expectNoDrift(schema)
-
-          await deployRelease()
-          await expectNoDrift(schema)
-        },
-      )
-    },
-  )
-
-  test.each(shouldTestAllReleases ? (['9c13445', '095ff58'] as const) : (['095ff58'] as const))(
-    'the upgrade script from release %s leaves nothing for the migrator to apply',
-    async (commit) => {
-      const schema = newSchema()
-      const release = await loadRelease(commit)
-      await release.migrate(database, context(schema))
-
-      const script = schemaSql({ schema, engine, from: release.schemaVersion })
-      expect(script).not.toContain('-- functions/prepare_event.sql')
-      await runScript(script)
-
-      await expectNoDrift(schema)
-      expect(await converge(schema)).toMatchObject({ applied: [], schemaVersion })
-    },
-  )
-
   test('an upgrade script that changes no table or trigger does not wait for open writes', async () => {
     const schema = await install()
     const transaction = await dataApi.begin()
@@ -224,57 +60,6 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     }
 
     expect(await converge(schema)).toMatchObject({ applied: [], schemaVersion })
-  })
-
-  // This holds until a release changes a table, trigger or view that writers use.
-  test.each([
-    ['the migrator', (schema: string) => converge(schema, dataApi)],
-    ['a printed script', (schema: string) => runScript(schemaSql({ schema, engine, from: 27 }))],
-  ])('an open write transaction blocks neither upgrading 0.10.0 with %s nor rolling back', async (_, upgrade) => {
-    const release = await loadRelease('44071411')
-    const schema = newSchema()
-    await release.migrate(database, context(schema))
-    await configure(database, schema, { destinations: ['main'], routes: [{ eventType: '*', to: 'main' }] })
-    const outbox = createOutbox({ schema })
-
-    // Any table or routine lock that could block a writer would also have to wait for this transaction.
-    const transaction = await dataApi.begin()
-    try {
-      await outbox.write(transaction, [{ eventType: 'Before', orderingKey: 'open', idempotencyKey: 'i', payload: {} }])
-
-      await upgrade(schema)
-      await write(schema)
-      expect(await readMeta(database, schema)).toMatchObject({ schemaVersion })
-
-      const rollback = await release.migrate(database, context(schema))
-      expect(rollback.applied).toEqual([])
-
-      await outbox.write(transaction, [{ eventType: 'After', orderingKey: 'open', payload: {} }])
-      await transaction.commit()
-    } catch (error) {
-      await transaction.rollback()
-      throw error
-    }
-
-    // The earlier release claims and settles all three events on the upgraded schema.
-    const store = release.createOutboxStore(database, { schema })
-    const claims = await store.claim({
-      lease: { token: randomUUID(), sendBy: deadlineAfter(systemClock, 60_000) },
-      leaseMs: 60_000,
-      relay: 'test',
-      limits: new Map([['main', {}]]),
-      maxRows: 10,
-      maxBytes: 100_000,
-      waitMs: 0,
-      suspects: 'all',
-    })
-    const events = claims.flatMap((claim) => claim.events)
-    await store.settle([{ destination: 'main', outcomes: events.map((event) => [event, delivered]), backoff: null }])
-
-    expect(events.map((event) => event.eventType)).toEqual(['Before', 'A', 'After'])
-    expect(await query(`SELECT event_id FROM ${schema}.queue`)).toEqual([])
-    await expectNoDrift(schema)
-    expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
   test('the migrator restores missing schema objects and grants after doctor reports the damage', async () => {

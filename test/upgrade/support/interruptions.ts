@@ -1,6 +1,23 @@
+import { createHash } from 'node:crypto'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
+import type { EngineName } from '../../../src/store/shared/engine-name.js'
 
 class Interrupted extends Error {}
+
+/** Steps that a migration repeats for each routine. */
+const REPETITIVE_STEPS: Readonly<Record<EngineName, RegExp>> = {
+  // These create, grant or record a routine that nothing calls yet.
+  mysql: /^(CREATE (FUNCTION|PROCEDURE)|GRANT EXECUTE|(COMMIT of )?INSERT INTO \S+migrations[^]*'functions\/)/,
+  // These are rolled back, which leaves the state of the commit before them. Every commit gets an interruption.
+  postgres: /^(CREATE OR REPLACE FUNCTION|INSERT INTO \S+migrations[^]*'functions\/)/,
+}
+
+/** Selects every step except the repetitive ones, of which it selects one in 16. Each interruption costs a migration. */
+export function sampleSteps(engine: EngineName): Pick<RegExp, 'test'> {
+  return {
+    test: (step) => !REPETITIVE_STEPS[engine].test(step) || createHash('sha256').update(step).digest().readUInt8() < 16,
+  }
+}
 
 /**
  * Runs `migration` repeatedly, interrupting each run after the first change or commit that no earlier run has made. The

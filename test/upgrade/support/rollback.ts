@@ -1,27 +1,17 @@
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
-import { describe, expect, inject, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
-import type { convergenceRig } from './convergence.js'
+import type { ConvergenceRig } from './convergence-rig.js'
 import { loadRelease, type Release } from './released.js'
-import { schemaVersions, shouldTestAllReleases, type ReleasedCommit } from './releases.js'
+import { latestRelease, schemaVersions } from './releases.js'
 
-const RELEASE_0_12 = '9e933603'
-/** The last release whose checksums included comments. Many of those comments have since been reworded. */
-const RELEASE_0_13 = '5e1c8b3f'
-
-const commits: readonly ReleasedCommit[] = shouldTestAllReleases ? [RELEASE_0_12, RELEASE_0_13] : [RELEASE_0_13]
-
-/** Tests that an earlier release's CLI accepts this release's schema, and that neither release waits for writers. */
-export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseName: string): void {
+/** Tests that the previous release's CLI accepts this release's schema, and that neither release waits for writers. */
+export function testRollback(rig: ConvergenceRig): void {
   const { engine, database, dataApi, context, converge } = rig
-  const url = new URL(inject(engine === 'mysql' ? 'mysqlUrl' : 'postgresUrl'))
-  url.pathname = databaseName
 
   /** Any table or routine lock that could block a writer has to wait for this transaction, which outlasts the test. */
   const openWriteTransaction = async (schema: string): Promise<void> => {
@@ -36,19 +26,16 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
 
   /** Returns the files that the release's migration applied. */
   const rollBackAndVerify = async (release: Release, schema: string): Promise<readonly string[]> => {
-    const env = { ...process.env, OUTBOX_DATABASE_URL: url.href, OUTBOX_SCHEMA: schema, OUTBOX_INSTALLATION: 'test' }
-    const runCli = async (...args: string[]): Promise<unknown> => {
-      const { stdout } = await promisify(execFile)(process.execPath, [release.cli, ...args, '--json'], { env })
-      return JSON.parse(stdout)
-    }
+    const runJson = async (...args: string[]): Promise<unknown> =>
+      JSON.parse(await rig.runCli(release.cli, schema, [...args, '--json']))
 
-    const report = (await runCli('migrate')) as { applied: string[] }
+    const report = (await runJson('migrate')) as { applied: string[] }
     expect(report).toMatchObject({ schemaVersion })
-    expect(await runCli('migrate', '--inbox')).toMatchObject({ applied: [] })
+    expect(await runJson('migrate', '--inbox')).toMatchObject({ applied: [] })
 
     // Doctor fails without a recent heartbeat.
     await release.createOutboxStore(database, { schema }).recordPass({ id: 'run', kind: 'relay', totals: null })
-    expect(await runCli('doctor')).toMatchObject({ ok: true })
+    expect(await runJson('doctor')).toMatchObject({ ok: true })
 
     // The rollback leaves nothing for this release to repair.
     expect(await rig.doctor(schema)).toMatchObject({ ok: true })
@@ -57,16 +44,16 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
     return report.applied
   }
 
-  describe.each(commits)('while a write transaction is open, release %s', (commit) => {
+  describe('while a write transaction is open, the previous release', () => {
     // This holds until a release changes a table, trigger or view that writers use.
     test.each([
       ['the migrator', (schema: string) => converge(schema)],
       [
         'a printed script',
-        (schema: string) => rig.runScript(schemaSql({ schema, engine, from: schemaVersions[commit] })),
+        (schema: string) => rig.runScript(schemaSql({ schema, engine, from: schemaVersions[latestRelease] })),
       ],
     ])('can be upgraded with %s and then redeployed', async (_, upgrade) => {
-      const release = await loadRelease(commit)
+      const release = await loadRelease(latestRelease)
       const schema = rig.newSchema()
       await release.migrate(database, context(schema))
       await release.migrateInbox(database, context(schema))
@@ -79,14 +66,14 @@ export function testRollback(rig: ReturnType<typeof convergenceRig>, databaseNam
     })
 
     test('can be deployed over a new installation', async () => {
-      const release = await loadRelease(commit)
+      const release = await loadRelease(latestRelease)
       const schema = await rig.install()
       await migrateInbox(database, context(schema))
       await openWriteTransaction(schema)
 
       const appliedFiles = await rollBackAndVerify(release, schema)
 
-      // On MySQL, an earlier release adds its own versions of the routines that have changed since.
+      // On MySQL, the previous release adds its own versions of the routines that have changed since.
       const allowedFiles = engine === 'mysql' ? Object.keys(mysqlRoutines).map((name) => `functions/${name}.sql`) : []
       expect(appliedFiles.filter((file) => !allowedFiles.includes(file))).toEqual([])
     })

@@ -89,7 +89,7 @@ export async function startTraffic(
 
   const handle = (id: string, turn: number) =>
     library(turn)
-      .createInbox({ database: pool })
+      .createInbox({ database: pool, consumer: 'shop', ownsUnnamedInbox: true })
       .handle({ id }, (tx) => tx.query(`INSERT INTO effects VALUES ('${id}')`))
       .catch(recordError)
 

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { readFiles } from './built-package.js'
 import type { Facts } from './facts.js'
 
 /**
@@ -89,13 +89,13 @@ interface Template {
   readonly Outputs?: object
 }
 
-/** Runs the checkout's CDK app offline, as `cdk synth` does, and describes the stateful resources of each stack. */
-export async function synthesizeResources(folder: string): Promise<Facts> {
-  const { app, context } = JSON.parse(await readFile(path.join(folder, 'cdk.json'), 'utf8')) as {
+/** Runs this repository's CDK app offline, as `cdk synth` does, and describes the stateful resources of each stack. */
+export async function synthesizeResources(): Promise<Facts> {
+  const { app, context } = JSON.parse(await readFile('cdk.json', 'utf8')) as {
     app: string
     context: object
   }
-  const assembly = await mkdtemp(path.join(tmpdir(), 'outbox-baseline-'))
+  const assembly = await mkdtemp(path.join(tmpdir(), 'outbox-resources-'))
   try {
     for (const config of CONFIGURATIONS) {
       const env = {
@@ -104,7 +104,7 @@ export async function synthesizeResources(folder: string): Promise<Facts> {
         CDK_CONTEXT_JSON: JSON.stringify({ ...context, config }),
         CDK_VALIDATION: 'false',
       }
-      await promisify(execFile)('sh', ['-c', app], { cwd: folder, env })
+      await promisify(execFile)('sh', ['-c', app], { env })
     }
     return readStatefulResources(assembly)
   } finally {
@@ -115,9 +115,10 @@ export async function synthesizeResources(folder: string): Promise<Facts> {
 /** Describes the stateful resources and the outputs of the templates in a cloud assembly. */
 export function readStatefulResources(assembly: string): Facts {
   const facts: Facts = {}
-  for (const { file, text } of readFiles(assembly, '.template.json')) {
+  const templates = readdirSync(assembly).filter((file) => file.endsWith('.template.json'))
+  for (const file of templates) {
     const stack = path.basename(file, '.template.json')
-    const { Resources, Outputs = {} } = JSON.parse(text) as Template
+    const { Resources, Outputs = {} } = JSON.parse(readFileSync(path.join(assembly, file), 'utf8')) as Template
     for (const name of Object.keys(Outputs)) {
       facts[`${stack} output ${name}`] = true
     }

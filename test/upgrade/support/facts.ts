@@ -1,4 +1,4 @@
-/** What users can rely on in one part of a release. A fact that only records existence has the value `true`. */
+/** Named values that deployed databases or stacks depend on. A fact that only records existence has the value `true`. */
 export type Facts = Record<string, string | number | boolean>
 
 /** Describes each released fact that no longer holds. New facts are compatible. */

@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest'
+import { createInbox } from '../../src/client/drivers/data-api.js'
+import type { DataApiDatabase } from '../../src/db/data-api/database.js'
+import { migrateInboxWithTakeover } from '../../src/takeover/takeover.js'
+import { deliverable, format1, Format1Rig, importReleased } from './format1-rig.js'
+import { CURRENT_CLI, runCliProcess } from './support/cli-process.js'
+import { startPostgresRig } from './support/convergence-rig.js'
+import { testStoredData } from './support/stored-data.js'
+import { startWebhookRelay } from './support/webhook-relay.js'
+
+testStoredData(await startPostgresRig())
+
+interface Format1Inbox {
+  createInbox(options: { database: DataApiDatabase }): {
+    handleOnce(id: string, effect: () => Promise<unknown>): Promise<unknown>
+  }
+}
+
+// Format 1 only supports PostgreSQL, and has its own tables, functions and states.
+test('an outbox of release 6b76a10 keeps and delivers its events in every state, and its inbox still deduplicates', async () => {
+  const rig = await Format1Rig.withOutbox()
+  const { api, database } = rig
+  const effect = () => Promise.resolve()
+  await rig.fillEveryState()
+  // A relay dies while it holds a one-second lease.
+  await rig.query(`SELECT outbox_claim(gen_random_uuid(), 'dead', 1, 900000, 20, 16, 1, '[]')`)
+  await rig.query(format1.inboxSql({ schema: 'public' }))
+  const oldLibrary = await importReleased<Format1Inbox>('6b76a10', 'inbox/index.js')
+  await oldLibrary.createInbox({ database: rig.oldDatabase }).handleOnce('stored', effect)
+  const readData = async () => ({
+    events: await rig.query('SELECT * FROM outbox ORDER BY id'),
+    receipts: await rig.query('SELECT * FROM outbox_receipt ORDER BY event_id'),
+    audit: await rig.query('SELECT * FROM outbox_audit ORDER BY id'),
+  })
+  const before = await readData()
+
+  await rig.migrate()
+  await migrateInboxWithTakeover(database, rig.context())
+  expect(await readData()).toEqual(before)
+
+  const relay = await startWebhookRelay({ engine: 'postgres', api }, 'outbox', ['queue'])
+  const expectDeliveries = (types: readonly string[]) =>
+    expect.poll(() => relay.listDeliveries().sort()).toEqual(types.map((type) => `queue ${type}`).sort())
+  await expectDeliveries(deliverable)
+
+  for (const command of ['retry --all', 'send --type scheduled']) {
+    await runCliProcess(CURRENT_CLI, { ...api, schema: 'outbox' }, [...command.split(' '), '--reason', 'upgraded'])
+  }
+  await expectDeliveries([
+    ...deliverable,
+    'failed',
+    'behind-failed',
+    'released',
+    'backing-off',
+    'behind-backing-off',
+    'scheduled',
+  ])
+
+  const inbox = createInbox({ database, consumer: 'formerly-unnamed', ownsUnnamedInbox: true })
+  expect(await inbox.handle({ id: 'stored' }, effect)).toMatchObject({ handled: false })
+  expect(await inbox.handle({ id: 'new' }, effect)).toMatchObject({ handled: true })
+})
