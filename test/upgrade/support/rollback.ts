@@ -1,3 +1,5 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
@@ -26,8 +28,11 @@ export function testRollback(rig: ConvergenceRig): void {
 
   /** Returns the files that the release's migration applied. */
   const rollBackAndVerify = async (release: Release, schema: string): Promise<readonly string[]> => {
-    const runJson = async (...args: string[]): Promise<unknown> =>
-      JSON.parse(await rig.runCli(release.cli, schema, [...args, '--json']))
+    const env = { ...process.env, OUTBOX_DATABASE_URL: rig.url, OUTBOX_SCHEMA: schema, OUTBOX_INSTALLATION: 'test' }
+    const runJson = async (...args: string[]): Promise<unknown> => {
+      const { stdout } = await promisify(execFile)(process.execPath, [release.cli, ...args, '--json'], { env })
+      return JSON.parse(stdout)
+    }
 
     const report = (await runJson('migrate')) as { applied: string[] }
     expect(report).toMatchObject({ schemaVersion })
