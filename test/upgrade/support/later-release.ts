@@ -1,9 +1,5 @@
-import {
-  readManifest,
-  readSchemaDefinition,
-  schemaFile,
-  type SchemaDefinition,
-} from '../../../src/store/schema-files.js'
+import { readManifest, readSchemaDefinition, schemaFile } from '../../../src/store/schema-files.js'
+import type { SchemaDefinition } from '../../../src/store/schema/port.js'
 import type { StatementEffect } from '../../../src/store/schema/statements.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 
