@@ -99,6 +99,19 @@ test('each local consumer of a bus receives only its event types, in the shape t
     .toEqual({ stock: [first], mail: expect.arrayContaining([first, second]) as unknown })
 })
 
+test.each([
+  ['bus', 'patient-bus-consumer', 5],
+  // The first attempt, and then one every 3 minutes for 12 hours.
+  ['ordered', 'patient-ordered-consumer.fifo', 241],
+])('a consumer of %s has as many attempts as a ConsumerQueue', async (from, QueueName, maxReceiveCount) => {
+  await consume({ name: `patient-${from}`, from, events: ['Patient'] }, { Patient: null })
+
+  const { QueueUrl } = await sqs.getQueueUrl({ QueueName })
+  const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['RedrivePolicy'] })
+
+  expect(JSON.parse(Attributes!.RedrivePolicy!)).toMatchObject({ maxReceiveCount })
+})
+
 test('a restarted FIFO consumer applies its new filter and blocks a group until a failure is dead-lettered', async () => {
   const stderrSpy = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => stderrSpy.mockRestore())
