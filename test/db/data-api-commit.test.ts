@@ -209,6 +209,21 @@ describe.runIf(!isMysql)('Drizzle on a plain SDK client', () => {
     await expect(committed).rejects.toThrow(/./)
     expect(await server.storedBy(id)).toEqual([])
   })
+
+  it('commits after a rollback to an earlier savepoint, even if a later one was rejected', async () => {
+    const newClient = new RDSDataClient({ ...api.clientConfig, maxAttempts: 1 })
+    onTestFinished(() => newClient.destroy())
+
+    await withDrizzle(newClient)(async (session) => {
+      await session.send('SAVEPOINT part')
+      await writeDuplicate(session).catch(ignore)
+      await session.send('SAVEPOINT later').catch(ignore)
+      await session.send('ROLLBACK TO SAVEPOINT part')
+      await session.write([buildEvent()])
+    })
+
+    expect(await server.storedBy(id)).toEqual(['event'])
+  })
 })
 
 describe('a transaction that a plain SDK client began', () => {

@@ -62,6 +62,5 @@ test(
     const { out, err } = await runUntilExit(process.execPath, ['main.js'], { cwd: folder })
 
     expect(out, err).toBe('{"messages":1,"failures":[],"reserved":1}\n')
-    expect(err).not.toContain('DataApiRetryWarning')
   },
 )

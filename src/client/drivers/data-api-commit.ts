@@ -21,7 +21,8 @@ interface SdkHooks {
 }
 
 export function guardCommits(client: unknown, hooks: SdkHooks = {}): void {
-  addMiddlewareOnce(client, { name: 'commit', step: 'finalizeRequest' }, () => createCommitMiddleware(hooks))
+  // Run after a call has waited its turn, but before the retry guard, which would mistake our errors for lost responses.
+  addMiddlewareOnce(client, { name: 'commit', step: 'serialize' }, () => createCommitMiddleware(hooks))
 }
 
 /**
