@@ -27,7 +27,9 @@ const database = onDataApi.createDataApiDatabase({ ...server.target, client: ser
 const inbox = onDataApi.createInbox({ consumer: CONSUMER, database })
 
 let id = 0
-beforeEach(() => void id++)
+beforeEach(() => {
+  id++
+})
 afterEach(() => {
   server.api.clearFaults()
   vi.restoreAllMocks()
@@ -273,10 +275,10 @@ describe('inbox.once inside a handler', () => {
 })
 
 it('inbox.once skips a concurrent duplicate in the same transaction', async () => {
-  const { inbox: directInbox, transaction, send } = nativeDriver
-
-  await transaction((tx) =>
-    Promise.all([1, 2].map(() => directInbox.once(tx, createEvent(), () => send(tx, buildInsert('paid'))))),
+  await nativeDriver.transaction((tx) =>
+    Promise.all(
+      [1, 2].map(() => nativeDriver.inbox.once(tx, createEvent(), () => nativeDriver.send(tx, buildInsert('paid')))),
+    ),
   )
 
   expect(await readMarks()).toEqual(['paid'])

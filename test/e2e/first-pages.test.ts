@@ -42,8 +42,9 @@ const OutboxRelay = vi.fn(function (scope: Stack, id: string, props: constructs.
 const DataApiUser = vi.fn(function (scope: Stack, id: string, props: constructs.DataApiUserProps) {
   return new constructs.DataApiUser(scope, id, props)
 })
+const declaration = getCode(CONSUME, '## Connect the queue', 'js')
 const stackCode = [
-  getCode(DEPLOY, '## Add the construct to your CDK app'),
+  getCode(DEPLOY, '## Add the construct to your CDK app').replace('alarms: {', `alarms: { ${declaration}`),
   getCode(WRITE, USER_HEADING),
   getCode(CONSUME, '## Connect the queue'),
   getCode('docs/guide/go-to-production.md', '## Set up on-call access'),
