@@ -29,7 +29,7 @@ function buildRepairRow(title: string, makeMistake: (shop: Shop) => Promise<Mist
       const date = await shop.now()
       const { consumer, destination, correct, copyRecords = nothing, ...expectations } = await makeMistake(shop)
       const omitOtherTypes = () => {
-        shop.consumer(consumer).handlers = { ...shop.consumer(consumer).handlers, '*': 'omit' }
+        shop.consumer(consumer).handlers = { '*': 'omit', ...shop.consumer(consumer).handlers }
       }
       const repeatReplay = async ({ commands, run }: Reader) => {
         await shop.passADay()
