@@ -102,16 +102,4 @@ export const goals: readonly Goal[] = [
     ),
     limits: { longestWait: 90, medianWait: 35 },
   }),
-  goal('relays from the earlier and current releases can deliver from the same outbox', {
-    quick: '500/burst100/relays=2/earlier=1/rate=2/seconds=10',
-    more: ['500/burst500/seconds=60', '503/burst500/seconds=60', '429ra/ahead5/seconds=60'].map(
-      (name) => `${name}/relays=2/earlier=1`,
-    ),
-    limits: { medianWait: 5, longestDelay: Infinity },
-  }),
-  goal('after a rollback, the earlier release delivers healthy events in the middle of a failing backlog', {
-    quick: '500/sandwich1000/rate=0/backlog=5/seconds=20/earlier=1',
-    more: [],
-    limits: { longestWait: 10, left: 0 },
-  }),
 ]

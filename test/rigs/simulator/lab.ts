@@ -5,13 +5,12 @@ import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
-import { schemaVersions } from '../../upgrade/support/releases.js'
 import { buildRelease } from '../releases/build-release.js'
 import type { SimulatedDatabase } from './database.js'
 import { openMysql } from './mysql.js'
 import { openPostgres } from './postgres.js'
 
-/** The release used for comparisons and mixed-version runs. */
+/** The release used for comparisons. */
 export const EARLIER_RELEASE = '16d2283'
 
 /** The parts of a release that a simulation runs. */
@@ -37,13 +36,6 @@ export interface Lab {
 export async function openLab(engine: EngineName, url: string, product = current): Promise<Lab> {
   const open = engine === 'mysql' ? openMysql : openPostgres
   return { engine, product, database: await open(url, product.schemaSql({ schema: 'outbox', engine })) }
-}
-
-/** Returns the current product with a schema upgraded from the earlier release, as old relays require on MySQL. */
-export async function upgradedProduct(): Promise<Product> {
-  const earlier = await loadProduct(EARLIER_RELEASE)
-  const from = schemaVersions[EARLIER_RELEASE]
-  return { ...current, schemaSql: (options) => `${earlier.schemaSql(options)}\n${schemaSql({ ...options, from })}` }
 }
 
 export async function loadProduct(commit: string): Promise<Product> {

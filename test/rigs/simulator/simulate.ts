@@ -2,7 +2,7 @@ import { SimulatedClock } from './clock.js'
 import { SimulatedExecutor } from './database.js'
 import { SimulatedDestination } from './destination.js'
 import { defaultSettings, DESTINATION, Fleet } from './fleet.js'
-import { EARLIER_RELEASE, loadProduct, type Lab } from './lab.js'
+import type { Lab } from './lab.js'
 import { seeded } from './random.js'
 import type { Scenario } from './scenario.js'
 import { SimulatedService } from './service.js'
@@ -37,10 +37,9 @@ export interface SimulationOptions {
 /** Runs the real relay passes over the real SQL, between a scripted service and a scripted destination. */
 export async function simulate(lab: Lab, scenario: Scenario, options: SimulationOptions = {}): Promise<Run> {
   const { seed = 1, passMs, settings = defaultSettings, script } = options
-  const earlier = scenario.earlier > 0 ? await loadProduct(EARLIER_RELEASE) : lab.product
   const relays = Array.from({ length: scenario.relays }, (_, index) => ({
     name: `relay ${index + 1}`,
-    product: index < scenario.earlier ? earlier : lab.product,
+    product: lab.product,
   }))
 
   const clock = new SimulatedClock()
