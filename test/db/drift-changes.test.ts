@@ -1,5 +1,5 @@
 // Changes each definition in the manifest in each way, and follows the advice that `doctor` prints. One object per kind
-// of change runs by default. The nightly tier sets OUTBOX_TEST_ALL_DEFINITIONS to run all of them.
+// of change runs by default. The nightly run sets OUTBOX_TEST_ALL_DEFINITIONS to run all of them.
 import { describe, expect, test } from 'vitest'
 import { engines } from '../../src/store/engine.js'
 import { describeFiles, describeInbox } from '../../src/store/migrate/installed-schema.js'
