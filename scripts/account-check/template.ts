@@ -1,6 +1,15 @@
 // Defines the account check's stack: the trial with a bus, a topic, a service, two observing queues and an expiry.
 import assert from 'node:assert'
-import { Aws, CfnDeletionPolicy, CfnOutput, CfnResource, CfnWaitCondition, type App, type Stack } from 'aws-cdk-lib'
+import {
+  Annotations,
+  Aws,
+  CfnDeletionPolicy,
+  CfnOutput,
+  CfnResource,
+  CfnWaitCondition,
+  type App,
+  type Stack,
+} from 'aws-cdk-lib'
 import { EventBus, Match, Rule } from 'aws-cdk-lib/aws-events'
 import { SqsQueue } from 'aws-cdk-lib/aws-events-targets'
 import { PolicyDocument, PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
@@ -11,7 +20,7 @@ import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
 import { DATABASE, FAILING_RESOURCE, type Plan } from './plan.js'
-import { ATTRIBUTE_HEADER, DECLARED_CONSUMERS } from './service/contract.js'
+import { ATTRIBUTE_HEADER, DECLARED_CONSUMERS, EVENT_TYPES } from './service/contract.js'
 import { addService } from './service/template.js'
 
 /** The `failing` variant swaps the routes and then fails, so CloudFormation must roll the routes back. */
@@ -54,6 +63,11 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
   makeDisposable(stack, createExpiry(stack, plan.expiresAt))
 
   if (isFailing) {
+    // The swapped routes cut off the bus's consumer on purpose.
+    for (const type of [EVENT_TYPES.bus.healthy, EVENT_TYPES.bus.undeclared]) {
+      Annotations.of(stack.outbox).acknowledgeWarning(`aurora-outbox-relay:routedElsewhere:${type}`)
+    }
+
     const failing = new CfnWaitCondition(stack, FAILING_RESOURCE)
     failing.cfnOptions.creationPolicy = { resourceSignal: { timeout: 'PT10S' } }
     failing.node.addDependency(stack.outbox)
