@@ -12,6 +12,7 @@ const MAX_COINCIDENCE_LENGTH = 40
 /** How much of a shortened value must precede the ellipsis. */
 const PREFIX_LENGTH = 8
 const QUOTES = ['"', "'", '`']
+const LARGE_INTEGER_ADVICE = '. An integer of 2^53 or more arrives as a string, so the schema must accept one'
 
 /** Creates the error for a payload that fails validation. Only `field` has the exact path. */
 export function createSchemaError(type: string, payload: unknown, issue: StandardSchemaV1.Issue): InvalidEventError {
@@ -22,9 +23,11 @@ export function createSchemaError(type: string, payload: unknown, issue: Standar
   const value = keys.reduce<unknown>((parent, key) => Reflect.get(Object(parent) as object, key), payload)
   const reason = findReason(maskKeys(issue.message, keys), value)
   const problem = `${maskedField} of ${type} is invalid`
+  const isLargeInteger = typeof value === 'string' && /^-?\d{16,}$/.test(value)
+  const advice = isLargeInteger && /\bnumber\b/.test(reason ?? '') ? LARGE_INTEGER_ADVICE : ''
 
   // Loggers print enumerable properties.
-  const error = new InvalidEventError(field, reason === undefined ? problem : `${problem}: ${reason}`)
+  const error = new InvalidEventError(field, reason === undefined ? problem : `${problem}: ${reason}${advice}`)
   return Object.defineProperty(error, 'field', { enumerable: field === maskedField })
 }
 

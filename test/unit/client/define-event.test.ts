@@ -268,3 +268,10 @@ describe('the types of a defined event', () => {
     return handler({ id: 'e1', type: 'Moved', data: { at: '2026-11-29T10:00:00Z' } }, 'tx')
   })
 })
+
+it.each(Object.entries(definitions))('%s explains why a number of 2^53 or more is rejected', (_, orderCreated) => {
+  const error = captureError(() => orderCreated({ ...order, orderId: 2 ** 53 }))
+
+  expect(error.message).toContain('An integer of 2^53 or more arrives as a string')
+  expect(printError(error)).not.toContain(String(2 ** 53))
+})

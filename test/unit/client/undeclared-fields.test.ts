@@ -36,6 +36,7 @@ test.each([
   ['a schema that allows any field', user.loose(), row],
   ['an object in a z.unknown() field', z.object({ row: z.unknown() }), { row }],
   ['an ArkType schema that keeps every field', type({ id: 'string' }), row],
+  ["any key in valibot's record", v.record(v.string(), v.number()), { prototype: 1, constructor: 2 }],
   ['a binary payload', z.instanceof(Uint8Array), new Uint8Array(2)],
   ['a validator that clones its input', z.preprocess((value) => structuredClone(value), renamed), { id: 'u1' }],
 ])('defineEvent accepts %s', (_, schema, payload) => {
