@@ -31,23 +31,23 @@ interface Placement {
 }
 
 /**
- * Adds the middleware that `create` returns, if any, at the end of its step. Returns false without making changes if
- * `client` isn't a Data API client or any copy of this package already added the middleware.
+ * Adds the middleware that `create` returns, if any, at the end of its step. Has no effect if `client` isn't a Data
+ * API client or any copy of this package already added the middleware.
  */
 export function addMiddlewareOnce(
   client: unknown,
   { name, step }: Placement,
   create: () => Middleware | undefined,
-): boolean {
+): void {
   if ((client as Partial<SdkClient> | undefined)?.config?.serviceId !== 'RDS Data') {
-    return false
+    return
   }
 
   const sdk = client as SdkClient
   // Track stacks instead of clients because a proxied client is a different object with the same stack.
   const stacks = processWide(`middleware.${name}`, () => new WeakSet())
   if (stacks.has(sdk.middlewareStack)) {
-    return false
+    return
   }
 
   const middleware = create()
@@ -56,5 +56,4 @@ export function addMiddlewareOnce(
     sdk.middlewareStack.add(middleware, { step, priority: 'low' })
   }
   sdk.handlers = undefined
-  return true
 }

@@ -1,13 +1,12 @@
 import { SqlError } from '../../core/model/errors.js'
-import { addMiddlewareOnce, type Middleware, type SdkClient } from './middleware.js'
+import { addMiddlewareOnce, type Middleware } from './middleware.js'
 
 /**
  * Prevents the SDK from resending a statement in a transaction after an ambiguous failure. From that point, the
- * transaction can only roll back. Other retries are unaffected. Returns true if `client` is a Data API client that
- * wasn't already guarded.
+ * transaction can only roll back. Other retries are unaffected.
  */
-export function guardRetries(client: unknown): client is SdkClient {
-  return addMiddlewareOnce(client, { name: 'retry-guard', step: 'finalizeRequest' }, createGuard)
+export function guardRetries(client: unknown): void {
+  addMiddlewareOnce(client, { name: 'retry-guard', step: 'finalizeRequest' }, createGuard)
 }
 
 function createGuard(): Middleware {
