@@ -178,10 +178,9 @@ def is_first_time(tx: Transaction, consumer: str, event: dict[str, Any]) -> bool
     # The EventBridge envelope's ID can't be used for deduplication because each duplicate gets a new one.
     if "specversion" not in event:
         raise ValueError("the inbox needs the CloudEvent, without an envelope")
-    inserted = tx.execute(
-        "INSERT INTO outbox.inbox_events (consumer, event_id, replay_id) VALUES (:consumer, :id, :replay) ON CONFLICT DO NOTHING",
-        consumer=consumer,
-        id=event["id"],
-        replay=event.get("replayid", ""),
-    )
-    return inserted == 1
+    sql = "INSERT INTO outbox.inbox_events (consumer, event_id, replay_id) VALUES (:consumer, :id, :replay) ON CONFLICT DO NOTHING"
+    replay = event.get("replayid", "")
+    # A replay also records its original. Otherwise, redriving the original would apply the event again.
+    if replay != "":
+        tx.execute(sql, consumer=consumer, id=event["id"], replay="")
+    return tx.execute(sql, consumer=consumer, id=event["id"], replay=replay) == 1

@@ -36,8 +36,10 @@ def handle_record(record: SQSRecord, lambda_context: LambdaContext) -> None:
     event: dict[str, Any] = {}
     try:
         event = cloud_event_in(record)
-        if event["type"] == "OrderPlaced":
-            transaction(lambda tx: take_from_stock(tx, event), lambda_context)
+        # Returning would delete the message, although a later release might handle its type.
+        if event["type"] != "OrderPlaced":
+            raise LookupError("the event's type has no handler")
+        transaction(lambda tx: take_from_stock(tx, event), lambda_context)
     except Exception:
         logger.exception("The message returns to the queue", message_id=record.message_id, event_id=event.get("id"))
         raise

@@ -219,6 +219,21 @@ def test_a_message_without_a_cloud_event_returns(caplog):
     assert [(line.message_id, line.event_id) for line in caplog.records] == [(name, None) for name in bodies]
 
 
+def test_a_message_with_an_unhandled_type_returns():
+    place()
+    [record] = deliver()
+    other = {"messageId": "other", "body": json.dumps(event_in(record) | {"type": "OrderCanceled"})}
+    assert consume([record, other]) == ["other"]
+
+
+def test_the_original_has_no_effect_after_its_replay():
+    place()
+    [record] = deliver()
+    assert consume([record | {"body": json.dumps(event_in(record) | {"replayid": "again"})}]) == []
+    assert consume([record]) == []
+    assert available() == 98
+
+
 def test_an_event_with_a_header_named_detail_is_no_envelope():
     place()
     [record] = deliver()
