@@ -27,12 +27,16 @@ test('legacy and current consumers never both handle an event after an inbox upg
   })
   expect(await migrateInboxWithTakeover(rig.database, rig.context())).toMatchObject({ takenOver: [], applied: [] })
 
+  await rig.query(`GRANT INSERT, SELECT ON outbox.inbox_events TO ${user}`)
+
   const { database, oldDatabase } = new Format1Rig(rig.api, user)
   const effects: string[] = []
   const handleOld = (id: string): Promise<unknown> =>
     oldLibrary.createInbox({ database: oldDatabase }).handleOnce(id, () => Promise.resolve(effects.push(id)))
   const handleNew = (id: string): Promise<unknown> =>
-    createInbox({ database }).handle({ id }, () => Promise.resolve(effects.push(id)))
+    createInbox({ database, consumer: 'billing', ownsUnnamedInbox: true }).handle({ id }, () =>
+      Promise.resolve(effects.push(id)),
+    )
 
   await handleNew('old')
   await handleOld('new')

@@ -67,7 +67,9 @@ const pgDriver = (driverPool: pg.Pool): DriverUnderTest<pg.ClientBase> => ({
 describeDriver('pg', server.db, pgDriver(pool), { rowOptions: buildDriverVariants(changedPools, pgDriver) })
 
 test("createInbox throws if it's passed a pool instead of { database }", () => {
-  expect(() => onPg.createInbox(pool as unknown as onPg.InboxOptions<pg.Pool>)).toThrow('createInbox({ database })')
+  expect(() => onPg.createInbox(pool as unknown as onPg.InboxOptions<pg.Pool>)).toThrow(
+    'createInbox({ database, consumer })',
+  )
 })
 
 test.for([

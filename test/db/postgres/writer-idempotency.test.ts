@@ -150,7 +150,11 @@ describe('concurrent writes with idempotency keys', () => {
         service.database.transaction(
           async (tx) => {
             await insertOrder(tx, id)
-            return outbox.write(tx, id % 2 === 0 ? [event('a', id), event('b', id)] : [event('b', id), event('a', id)], SKIP)
+            return outbox.write(
+              tx,
+              id % 2 === 0 ? [event('a', id), event('b', id)] : [event('b', id), event('a', id)],
+              SKIP,
+            )
           },
           { maxAttempts: 10 },
         ),
