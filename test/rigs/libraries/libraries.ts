@@ -27,12 +27,13 @@ export interface Library {
   readonly runsPlans?: boolean
 }
 
-/** With these versions, the checks must find one effect too many. */
+/** With these versions, the checks must find one effect too many, or end with `error`. */
 interface Gap {
   /** An npm version range. */
   readonly versions: string
   readonly engine?: EngineName
   readonly checks: readonly string[]
+  readonly error?: string
 }
 
 const postgresJs = { drivers: [], engines: ['postgres'] } as const
@@ -81,8 +82,12 @@ export const libraries: readonly Library[] = [
     packages: ['prisma', '@prisma/client', '@prisma/adapter-pg', '@prisma/adapter-mariadb'],
     oldest: '6.16.1',
     newest: '7',
-    // Prisma hides its connection, so we can't stop the commit after a failed write.
-    gaps: [{ versions: '*', engine: 'mysql', checks: ['write-error-caught'] }],
+    gaps: [
+      // Prisma hides its connection, so we can't stop the commit after a failed write.
+      { versions: '*', engine: 'mysql', checks: ['write-error-caught'] },
+      // Prisma 6 never releases the connection of a commit that fails.
+      { versions: '6', engine: 'postgres', checks: ['write-error-caught'], error: 'the pool has lost a connection' },
+    ],
     runsPlans: true,
   },
   {

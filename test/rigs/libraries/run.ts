@@ -100,9 +100,8 @@ async function tryVersion(library: Library, version: string, cwd: string, databa
   const [output, log] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
 
   const lines = output.split('\n').filter((line) => line.startsWith('{"name"'))
-  const gapChecks = gaps
-    .filter((gap) => semver.satisfies(version, gap.versions) && (gap.engine ?? engine) === engine)
-    .flatMap(({ checks }) => checks)
+  const versionGaps = gaps.filter((gap) => semver.satisfies(version, gap.versions) && (gap.engine ?? engine) === engine)
+  const gapChecks = versionGaps.flatMap(({ checks }) => checks)
 
   const failed: string[] = []
   const fail = (name: string, reason: string) => {
@@ -111,26 +110,28 @@ async function tryVersion(library: Library, version: string, cwd: string, databa
   }
   let passed = 0
   for (const { name, id, expected, error } of lines.map((line) => JSON.parse(line) as CheckResult)) {
-    if (error !== undefined) {
-      fail(name, error)
+    const gap = versionGaps.find(({ checks }) => checks.includes(name))
+    if (error !== gap?.error) {
+      fail(name, error ?? "it didn't end with its gap's error")
+      continue
     }
-    if (error !== undefined || expected === undefined) {
+    if (expected === undefined) {
       continue
     }
 
     const effects = await database.count(`effects WHERE id = '${id}'`)
     const events = await database.count(`outbox.events WHERE idempotency_key = '${id}'`)
-    const isGap = gapChecks.includes(name)
+    const hasExtraEffect = gap !== undefined && gap.error === undefined
     const [actualCounts, expectedCounts] = [
       [effects, events],
-      [(expected.effects ?? 0) + Number(isGap), expected.events ?? 0],
+      [(expected.effects ?? 0) + Number(hasExtraEffect), expected.events ?? 0],
     ]
     if (actualCounts.join() === expectedCounts.join()) {
-      passed += Number(!isGap)
+      passed += Number(gap === undefined)
     } else {
       fail(
         name,
-        `${actualCounts.join(' effects and ')} events, not ${expectedCounts.join(' and ')}${isGap ? ' as its gap would give' : ''}`,
+        `${actualCounts.join(' effects and ')} events, not ${expectedCounts.join(' and ')}${hasExtraEffect ? ' as its gap would give' : ''}`,
       )
     }
   }

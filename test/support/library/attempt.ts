@@ -67,7 +67,7 @@ export class Attempt {
   mayHaveLostCommit = false
   /** Whether the caller has made the call on which its client is to give up. */
   hasReachedLock = false
-  /** Whether the caller knows that it ended the transaction. */
+  /** Whether the caller has ended the transaction itself. */
   hasEndedEarly = false
 
   /** The innermost open transaction. */
@@ -269,8 +269,10 @@ export class Attempt {
     }
 
     const sql = action === 'DDL' ? 'DROP TABLE IF EXISTS missing' : action.replace('tx.commit()', 'COMMIT')
+    // The statement takes effect even if its response is lost.
+    const canEnd = driver.entry !== 'data-api' && (database.engine === 'mysql' || /^(COMMIT|ROLLBACK)/.test(sql))
+    this.hasEndedEarly ||= canEnd
     await this.#sendStep('driver', sql)
-    this.hasEndedEarly ||= database.engine === 'mysql' || /^(COMMIT|ROLLBACK)/.test(sql)
     if (action === 'BEGIN') {
       this.#keptAtBegin = [...this.kept]
     } else if (action.startsWith('ROLLBACK')) {

@@ -1,5 +1,8 @@
 // What the library can't guarantee. `limits` has the only exceptions to the rules in rules.ts, and the predicates after
 // it keep plans from doing what a library doesn't support.
+//
+// Plans only use each library's newest version. On PostgreSQL, Prisma 6 also loses the connection of any commit that
+// fails, including after a caught write error. test/rigs/libraries checks that.
 import type { Attempt, Game } from './attempt.js'
 import type { Driver } from './drivers.js'
 import type { Plan, Step } from './plans.js'
@@ -68,7 +71,7 @@ export const limits: readonly Limit[] = [
       'Only /data-api can refuse a statement that ends the transaction, and a service can still call tx.commit(). ' +
       'The steps before a commit stay stored if a later one fails.',
     appliesTo: ({ driver, plan }, attempts) =>
-      attempts.some(({ hasEndedEarly }) => hasEndedEarly) && (driver.entry !== 'data-api' || callsCommit(plan)),
+      attempts.some(({ hasEndedEarly }) => hasEndedEarly) || (driver.name === '/data-api' && callsCommit(plan)),
     waives: ['all or nothing', 'an error stores nothing', 'no failure without a cause'],
   },
   {
@@ -83,11 +86,14 @@ export const limits: readonly Limit[] = [
     description:
       "pg's query_timeout can remove the end of a transaction or savepoint from the queue. In a service, other " +
       'libraries then reuse the connection, so a later commit can store the failed steps.',
-    appliesTo: ({ plan, driver, lockWait }) =>
-      plan.role === 'service' &&
-      driver.name !== 'pg' &&
-      lockWait?.timedOutSql.some((sql) => ENDING_STATEMENT.test(sql)) === true,
+    appliesTo: hasDroppedEndInService,
     waives: ['all or nothing', 'a commit stores everything', 'an error stores nothing'],
+  },
+  {
+    description: 'If that abandoned transaction has a failed write, the later commit fails instead.',
+    appliesTo: (first, attempts) =>
+      hasDroppedEndInService(first) && attempts.some(({ writes }) => writes.failedMarks.size > 0),
+    waives: ['the next transactions commit'],
   },
   {
     description:
@@ -100,6 +106,12 @@ export const limits: readonly Limit[] = [
     waives: ['the next transactions commit'],
   },
 ]
+
+/** Our own `pg` service closes a connection whose rollback fails. */
+function hasDroppedEndInService({ plan, driver, lockWait }: Call): boolean {
+  const hasDroppedEnd = lockWait?.timedOutSql.some((sql) => ENDING_STATEMENT.test(sql)) === true
+  return plan.role === 'service' && driver.name !== 'pg' && hasDroppedEnd
+}
 
 function mayCommitAbortedTransaction({ database, driver, plan, trouble, attempts, stored }: Call): boolean {
   const noticesAbort =
