@@ -2,7 +2,7 @@ import { type CfnResource, Lazy } from 'aws-cdk-lib'
 import type { EventSourceMapping, Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { IConstruct } from 'constructs'
-import { propertyContains } from '../shared/final-state.js'
+import { findFinalCondition, propertyContains } from '../shared/final-state.js'
 
 /**
  * Tells `sqsHandler` that Lambda reads the batch responses for a queue. For any other queue, it throws if a message
@@ -13,13 +13,22 @@ export function announceBatchResponses(handler: LambdaFunction, queue: IQueue, m
     // An escape hatch can change the mapping.
     const resource = mapping.node.defaultChild as CfnResource
     const isRead = propertyContains(resource, 'FunctionResponseTypes', 'ReportBatchItemFailures')
-    // The function usually waits for the queue already, through its role's policy. With a role that the app can't
-    // change, the app may have made the queue wait for the function, and the variable would create a cycle.
-    return isRead && !waitsFor(queue, handler.node.defaultChild) ? queue.queueArn : undefined
+    return isRead && canReference(handler, queue) ? queue.queueArn : undefined
   }
 
   const name = `OUTBOX_CONSUMER_QUEUE_${queue.node.addr.slice(-8).toUpperCase()}`
   handler.addEnvironment(name, Lazy.uncachedString({ produce }))
+}
+
+/**
+ * The function usually references the queue already, through its role's policy. With a role that the app can't change,
+ * the queue may have its own condition or wait for the function, and a reference would make the template invalid.
+ */
+function canReference(handler: LambdaFunction, queue: IQueue): boolean {
+  const resource = handler.node.defaultChild as CfnResource | undefined
+  const condition = findFinalCondition(queue.node.defaultChild as CfnResource)
+  const hasOwnCondition = condition !== undefined && condition !== (resource && findFinalCondition(resource))
+  return !hasOwnCondition && !waitsFor(queue, resource)
 }
 
 /** Returns whether a chain of `node.addDependency` calls leads from a construct to a resource. */

@@ -1,5 +1,5 @@
 // The variables that tell sqsHandler which queues' batch responses Lambda reads.
-import type { CfnResource } from 'aws-cdk-lib'
+import { CfnCondition, type CfnResource, Fn } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { EventBus } from 'aws-cdk-lib/aws-events'
 import { Role } from 'aws-cdk-lib/aws-iam'
@@ -46,6 +46,16 @@ describe("a ConsumerQueue's handler", () => {
 
     const mapping = first.node.findChild('Mapping').node.defaultChild as CfnResource
     mapping.addPropertyDeletionOverride('FunctionResponseTypes')
+
+    expect(getAnnouncedArns()).toEqual([getArn(second)])
+  })
+
+  it('gets no variable for a queue that exists only under a condition', () => {
+    const { handler, first, second, getArn, getAnnouncedArns } = createConsumer()
+
+    const queue = first.queue.node.defaultChild as CfnResource
+    const expression = Fn.conditionEquals(handler.stack.stackId, 'prod')
+    queue.cfnOptions.condition = new CfnCondition(handler.stack, 'IsProd', { expression })
 
     expect(getAnnouncedArns()).toEqual([getArn(second)])
   })

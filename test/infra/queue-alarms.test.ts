@@ -1,5 +1,5 @@
 // The alarms for an app's queues.
-import { Duration, Fn, Stack } from 'aws-cdk-lib'
+import { CfnCondition, CfnResource, Duration, Fn, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { Topic } from 'aws-cdk-lib/aws-sns'
@@ -70,6 +70,21 @@ describe("a queue destination's default lag alarm", () => {
     ])
     const dashboards = getResourcesByType(Template.fromStack(stack), 'AWS::CloudWatch::Dashboard')
     expect(JSON.stringify(dashboards)).toContain('OutboxConsumerLagAlarmbilling')
+  })
+
+  it("gets the condition that the app sets on each of the outbox's resources", () => {
+    const { stack, outbox } = createShop()
+    outbox.addDestination('billing', new Queue(stack, 'Billing'))
+
+    const condition = new CfnCondition(stack, 'IsProd', { expression: Fn.conditionEquals(stack.stackId, 'prod') })
+    for (const { cfnOptions } of outbox.node.findAll().filter((child) => CfnResource.isCfnResource(child))) {
+      cfnOptions.condition = condition
+    }
+
+    Template.fromStack(stack).hasResource('AWS::CloudWatch::Alarm', {
+      Condition: 'IsProd',
+      Properties: { Threshold: TWO_DAYS },
+    })
   })
 
   it('is replaced by addLagAlarm', () => {
