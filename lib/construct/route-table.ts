@@ -2,7 +2,7 @@
 import { Stack, Token } from 'aws-cdk-lib'
 import { coversPattern, listRouteDestinations, type Route } from '../../src/core/model/route.js'
 import { isKnownString } from '../shared/known-string.js'
-import { identifyResource, isOpaque } from '../shared/resource-identity.js'
+import { identifyResource, isOpaque, mightCoincide } from '../shared/resource-identity.js'
 import type { Consumer } from './app-consumers.js'
 import type { OutboxDestination } from './destination.js'
 import { hasOutboxFromOtherCopy, listOutboxes, type Neighbor } from './neighbors.js'
@@ -55,7 +55,9 @@ export function buildOtherRouteTables(outbox: Neighbor): RouteTable[] {
 /** Returns whether another outbox in the app might feed a consumer in a way that the route tables don't show. */
 export function mightHaveUnseenSender(outbox: Neighbor, { fromArn }: Consumer): boolean {
   const otherTargets = buildOtherRouteTables(outbox).flatMap(({ destinations }) => destinations)
-  return hasOutboxFromOtherCopy(outbox.construct) || otherTargets.some((target) => target.isOpaque || isOpaque(fromArn))
+  const mightBeSame = (target: Target): boolean =>
+    target.isOpaque || isOpaque(fromArn) || mightCoincide(target.identity, identifyResource(fromArn))
+  return hasOutboxFromOtherCopy(outbox.construct) || otherTargets.some(mightBeSame)
 }
 
 function buildSourceByType({ settings }: OutboxDestination): ReadonlyMap<string, string> {

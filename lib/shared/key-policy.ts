@@ -46,6 +46,7 @@ export function evaluateKeyPolicy(key: CfnKey, { service, account, arn }: Sender
   const getServices = ({ Principal }: Statement): unknown[] => [Principal?.Service ?? []].flat()
 
   const isForOtherServices = (statement: Statement): boolean =>
+    !Object.hasOwn(statement.Principal ?? {}, 'Fn::If') &&
     !JSON.stringify(statement.Principal ?? '*').includes('"*"') &&
     getServices(statement).every((name) => typeof name === 'string' && name.split('.')[0] !== service.split('.')[0])
   if (allowStatements.every(isForOtherServices)) {

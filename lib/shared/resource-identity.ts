@@ -1,4 +1,4 @@
-import { Token } from 'aws-cdk-lib'
+import { Token, TokenComparison } from 'aws-cdk-lib'
 import { getFinalProperty } from './final-state.js'
 import { findTokenResource } from './token-resource.js'
 
@@ -32,6 +32,18 @@ export function identifyResource(arn: string): string {
 export function isOpaque(arn: string): boolean {
   const { name } = splitArn(arn)
   return Token.isUnresolved(name) && findTokenResource(name) === undefined
+}
+
+/**
+ * Returns whether two different results of `identifyResource` might refer to one resource because they have the same
+ * name, and a region or account isn't known until deployment.
+ */
+export function mightCoincide(identity: string, otherIdentity: string): boolean {
+  const otherParts = otherIdentity.split(':')
+  const mightMatch = (part: string, index: number): boolean =>
+    Token.compareStrings(part, otherParts[index] ?? '') !== TokenComparison.DIFFERENT
+  const parts = identity.split(':')
+  return identity !== otherIdentity && parts.at(-1) === otherParts.at(-1) && parts.every(mightMatch)
 }
 
 /** Ignores the partition because the CDK uses a token for it in some ARNs. */

@@ -395,6 +395,21 @@ describe.each<[string, Routes, Partial<ConsumerQueueProps>]>([
 
     expect(shop.getLevels()).toEqual(['warning'])
   })
+
+  it.each([
+    ['warning', 'shop'],
+    ['refusal', 'returns'],
+  ])('is a %s if an outbox in a stack without an environment sends to the bus named %s', (level, busName) => {
+    const shop = createShop()
+    shop.addOutbox(routes)
+    shop.addConsumer(consumer)
+
+    const stack = new Stack(shop.stack.node.root, 'Returns')
+    const bus = EventBus.fromEventBusName(stack, 'Bus', busName)
+    new OutboxRelay(stack, 'Outbox', buildOutboxProps(stack, { source: 'returns', destinations: { bus } }, 'returns'))
+
+    expect(shop.getLevels()).toEqual([level])
+  })
 })
 
 describe("the check of a declared consumer's retries", () => {

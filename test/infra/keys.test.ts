@@ -297,6 +297,18 @@ describe('a ConsumerQueue with KMS encryption', () => {
     expect(getMessageLevels(stack, /sns\.amazonaws\.com/)).toBe(level)
   })
 
+  it("gets an info message if a condition selects its key policy's principal", () => {
+    const stack = otherStack()
+    const key = new Key(stack, 'Key')
+    const Principal = cdk.Fn.conditionIf('IsProd', { Service: 'sns.amazonaws.com' }, { AWS: stack.account })
+    const resource = key.node.defaultChild as cdk.CfnResource
+    resource.addPropertyOverride('KeyPolicy', { Statement: [{ Effect: 'Allow', Action: 'kms:*', Principal }] })
+
+    encrypt(stack, 'an aspect', key, () => createConsumer(stack, 'topic'))
+
+    expect(getMessageLevels(stack, /sns\.amazonaws\.com/)).toBe('info')
+  })
+
   it.each<[string, unknown, string]>([
     [
       'two info messages if its key is overridden with an intrinsic function',

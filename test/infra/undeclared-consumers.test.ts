@@ -49,12 +49,20 @@ describe('an inbox consumer behind a ConsumerQueue', () => {
   it.each<[string, Scenario]>([
     ['no consumer is declared', {}],
     ['only other types are declared', declare({ billing: ['InvoiceSent'] })],
+    ['it also receives the canary', { consumer: { events: ['OrderPlaced', 'OutboxCanary', 'OrderPaid'] } }],
   ])('is refused with the line to add if %s', (_, scenario) => {
     expect(createShop(scenario).getProblems()).toEqual([
       expect.stringMatching(
         /^refusal: shop\/StockQueue: .* Add "<name>": \["OrderPlaced", "OrderPaid"\] to alarms.consumers of shop\/Outbox,/,
       ),
     ])
+  })
+
+  it.each<[string, Scenario]>([
+    ['its source is a matcher', { consumer: { source: Match.prefix('warehouse.') } }],
+    ["a route's pattern is a token", { outbox: { routes: [{ eventType: Fn.importValue('type'), to: 'bus' }] } }],
+  ])('only gets a warning if %s', (_, scenario) => {
+    expect(createShop(scenario).getProblems()).toEqual([expect.stringMatching(/^warning: .*undeclaredConsumer/)])
   })
 
   it.each<[string, Scenario]>([
