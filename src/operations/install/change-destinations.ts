@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { appendSchemaFlag } from '../../config/problem.js'
-import { digestEndpoint, hasEndpoint } from '../../config/setting-digests.js'
+import { digestEndpoint, hasEndpoint, type SettingDigests } from '../../config/setting-digests.js'
 import { deploymentActor } from '../../core/model/backlog.js'
+import { SqlError } from '../../core/model/errors.js'
 import {
   appendDigest,
   currentNames,
@@ -121,7 +122,7 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
 async function readChange(context: BacklogContext, routing: Routing): Promise<DestinationChange> {
   const { database, schema } = context
   const { routes } = await readRecordedRouting(database, schema, context)
-  const settingDigests = await readSettingDigests(database, schema, context)
+  const settingDigests = await readSettingDigests(database, schema, context).catch(ignoreOversize)
   const recorded = (await readDestinations(database, schema, context)).map((row) => {
     const { target, digest } = splitDigest(row.target)
     return { ...row, ...parseRecordedTarget(target), digest, eventTypes: getRoutedEventTypes(routes, row.name) }
@@ -144,6 +145,17 @@ async function readChange(context: BacklogContext, routing: Routing): Promise<De
     }
   })
   return { recorded, wanted, isInEffect }
+}
+
+/**
+ * The digests for hundreds of destinations can exceed the Data API's row size limit. Without them, a webhook that's
+ * renamed during the upgrade keeps its backlog under the old name.
+ */
+function ignoreOversize(error: unknown): SettingDigests {
+  if (error instanceof SqlError && error.kind === 'oversize') {
+    return {}
+  }
+  throw error
 }
 
 function getRoutedEventTypes(routes: readonly Route[], destination: string): readonly string[] {

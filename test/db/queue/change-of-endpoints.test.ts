@@ -1,8 +1,9 @@
 // Replaces and renames webhooks and routing keys, whose recorded targets don't show who the consumer is.
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { getTargetsByName } from '../../../src/config/destinations.js'
 import { digestSettings, getEndpoints } from '../../../src/config/setting-digests.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { SqlError } from '../../../src/core/model/errors.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import type { Destination, Destinations } from '../../../src/destinations/kinds.js'
 import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
@@ -103,6 +104,23 @@ test("the backlog stays if an earlier release didn't record the routing key", as
   await rig.write('Invoice')
 
   await deploy('current', { globex: exchange })
+
+  expect(await listBacklogs()).toEqual(['acme'])
+})
+
+test("a migration doesn't fail if the stored digests exceed the Data API's row size limit", async () => {
+  await deploy('current', { partner: webhook('1') })
+  await rig.write('Invoice')
+  const execute = rig.executor.execute.bind(rig.executor)
+  const oversize = new SqlError('oversize', 'the row is too large', { errorName: 'UnsupportedResultException' })
+  const spy = vi
+    .spyOn(rig.executor, 'execute')
+    .mockImplementation((statement, options) =>
+      statement.sql.startsWith('SELECT setting_digests') ? Promise.reject(oversize) : execute(statement, options),
+    )
+  onTestFinished(() => spy.mockRestore())
+
+  await deploy('current', { acme: webhook('1') })
 
   expect(await listBacklogs()).toEqual(['acme'])
 })
