@@ -8,7 +8,7 @@ import { findMetadataReplayId, withReplayId } from './replay-id.js'
 import { TRACE_HEADER } from './trace-header.js'
 
 /** SNS drops a message from every subscription with a filter policy if an attribute contains one of these. */
-const UNFILTERABLE = /["\\\t]/
+export const UNFILTERABLE = /["\\\t]/
 
 type Attributes = Record<string, { readonly DataType: 'String'; readonly StringValue: string }>
 
