@@ -16,7 +16,7 @@ test.for(['before', 'after'])(
         engineOf: () => Promise.resolve('postgres'),
         run: () => Promise.resolve([{ recorded: 1, markable: 1, present: 0 }]),
       },
-      { database: {} },
+      { database: {}, consumer: 'stock' },
       (_, work) => work({}).finally(() => steps.push('released')),
       async (_, endSession) => {
         if (when === 'after') {
@@ -49,7 +49,7 @@ test.each([
     let begin!: (tx: object) => void
     const inbox = createDriverInbox<object, object>(
       { engineOf: () => Promise.resolve('postgres'), run: () => Promise.resolve([]) },
-      { database: {} },
+      { database: {}, consumer: 'stock' },
       (_, work) => new Promise<object>((resolve) => (begin = resolve)).then(work),
       () => Promise.resolve('refusing'),
     )
