@@ -321,6 +321,25 @@ describe('a wrapper that hides its connection', () => {
     expect(await listStored()).toEqual(['event'])
   })
 
+  test.runIf(!isMysql)('fails the commit if query_timeout drops the statements of a write', async () => {
+    const client = new pg.Client({ connectionString: database.url, query_timeout: 300 })
+    await client.connect()
+    onTestFinished(() => client.end())
+    const outbox = onSql.createOutbox()
+    await inTransaction((tx) => outbox.write(wrap(tx), []))
+
+    // The statement outlasts its own timeout, the write's and the first cursor's.
+    await client.query('BEGIN')
+    await client.query(insertMark('lost change'))
+    await client.query('SELECT pg_sleep(1.5)').catch(ignore)
+    await expect(outbox.write(wrap(client), [buildEvent()])).rejects.toThrow('Query read timeout')
+
+    // Wait for the connection so that the commit isn't dropped too.
+    await vi.waitFor(() => client.query('SELECT 1'), 10_000)
+    await expect(client.query('COMMIT')).rejects.toThrow(FAILED_WRITE)
+    expect(await listStored()).toEqual([])
+  })
+
   test.runIf(!isMysql)('fails the commit after an invalid write', async () => {
     const result = inTransaction((tx) =>
       onSql
