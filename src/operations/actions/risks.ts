@@ -31,7 +31,7 @@ export const LATE_RECOVERY_RISK = 'the recovered events arrive after any newer e
 
 const UNROUTED_REROUTE_RISK =
   'events that have no route go only to this destination, even if you add a route later, and a consumer that does not ' +
-  'know their type drops them. To reach every consumer, deploy the consumers and then add a route instead'
+  'know their type cannot handle them. To reach every consumer, deploy the consumers and then add a route instead'
 
 export const REFUSED_ROW_RISKS = {
   send: LATE_RECOVERY_RISK,

@@ -90,7 +90,7 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['reroute', 'a failed event that destination b received', { to: 'b' }, /^the target has already received/],
   ['reroute', 'a failure while destination b is paused', { to: 'b' }, /that the target has received$/],
   ['reroute', 'a failure while destination b is paused', { to: 'c' }, /pause the target/],
-  ['reroute', 'an event without a route', { destination: '', to: 'b' }, /only to this destination.*drops them/],
+  ['reroute', 'an event without a route', { destination: '', to: 'b' }, /only to this destination.*cannot handle them/],
   ['reroute', 'events with and without a route', { to: 'b' }, /^events that have no route/],
   ['release', 'a blocking failure', {}, /out of order/],
   ['discard', 'a rejected event', { errorCode: 'InternalError' }, /healthy events.*by ID and destination$/],
