@@ -1,5 +1,6 @@
 // With default settings, each delivery either takes effect once or fails.
 import { readFileSync } from 'node:fs'
+import { BeginTransactionCommand } from '@aws-sdk/client-rds-data'
 import mysql from 'mysql2'
 import pg from 'pg'
 import { Kysely, PostgresDialect } from 'kysely'
@@ -83,6 +84,19 @@ describe('a handler', () => {
     await expect(retryingInbox.handle(createEvent(), effect)).rejects.toBe(FAILURE)
 
     expect(effect).toHaveBeenCalledOnce()
+  })
+
+  it("reports the database's reason and starts no other transaction if its commit fails", async () => {
+    const send = vi.spyOn(server.sdk, 'send')
+    const message = 'ERROR: could not serialize access; SQLState: 40001'
+    server.api.inject({
+      operation: 'CommitTransaction',
+      fault: { kind: 'error', name: 'DatabaseErrorException', message },
+    })
+
+    await expect(inbox.handle(createEvent(), pay)).rejects.toMatchObject({ sqlState: '40001' })
+
+    expect(send.mock.calls.filter(([command]) => command instanceof BeginTransactionCommand)).toHaveLength(1)
   })
 
   it("still runs if the response to the inbox's own insert is lost", async () => {
@@ -226,6 +240,22 @@ it("a failed attempt doesn't mark the record of a concurrent duplicate that succ
   expect(await inbox.handle(createEvent(), pay)).toEqual({ handled: false })
 })
 
+it("a failed inbox.once doesn't mark its event if the caller rolls back at the same time", async () => {
+  await nativeDriver.transaction(async (tx) => {
+    let rollback: Promise<unknown> | undefined
+    const failing = nativeDriver.inbox.once(tx, createEvent(), () => {
+      // Queue the rollback behind the search for the record, as a failure elsewhere in a `Promise.all` does.
+      process.nextTick(() => (rollback = nativeDriver.send(tx, 'ROLLBACK')))
+      return Promise.reject(FAILURE)
+    })
+    await expect(failing).rejects.toBe(FAILURE)
+    await rollback
+  })
+
+  await inbox.handle(createEvent(), pay)
+  expect(await inbox.handle(createEvent(), pay)).toEqual({ handled: false })
+})
+
 describe('inbox.once inside a handler', () => {
   const NESTED = 'inbox.once was called inside a handler for the same consumer and event'
 
@@ -246,6 +276,14 @@ describe('inbox.once inside a handler', () => {
     const twin = onDataApi.createInbox({ consumer: CONSUMER, database })
 
     const delivery = inbox.handle(createEvent({ replayid: 'r1' }), (tx) => twin.once(tx, `message/${id}`, pay))
+
+    await expect(delivery).rejects.toThrow(NESTED)
+  })
+
+  it("throws inside another inbox.once's effect", async () => {
+    const delivery = database.transaction((tx) =>
+      inbox.once(tx, createEvent(), () => inbox.once(tx, createEvent(), pay)),
+    )
 
     await expect(delivery).rejects.toThrow(NESTED)
   })
@@ -274,12 +312,19 @@ describe('inbox.once inside a handler', () => {
   })
 })
 
-it('inbox.once skips a concurrent duplicate in the same transaction', async () => {
-  await nativeDriver.transaction((tx) =>
-    Promise.all(
-      [1, 2].map(() => nativeDriver.inbox.once(tx, createEvent(), () => nativeDriver.send(tx, buildInsert('paid')))),
-    ),
-  )
+it('inbox.once skips duplicates in the same transaction that start before or during the effect', async () => {
+  await nativeDriver.transaction((tx) => {
+    let startLateDuplicate!: () => void
+    const lateDuplicate = new Promise<void>((resolve) => (startLateDuplicate = resolve)).then(() =>
+      nativeDriver.inbox.once(tx, createEvent(), () => nativeDriver.send(tx, buildInsert('late'))),
+    )
+    const effect = async () => {
+      startLateDuplicate()
+      await lateDuplicate
+      await nativeDriver.send(tx, buildInsert('paid'))
+    }
+    return Promise.all([1, 2].map(() => nativeDriver.inbox.once(tx, createEvent(), effect)))
+  })
 
   expect(await readMarks()).toEqual(['paid'])
 })
@@ -298,6 +343,17 @@ describe("sqsHandler's default log", () => {
 
     expect(log).toContain(isMysql ? 'HY000 1298' : '42601')
     expect(log).not.toContain('example.com')
+  })
+
+  it("omits a custom message that resembles the database's own", async () => {
+    const text = "'permission denied for user ann'"
+
+    const log = await readLog(
+      isMysql ? `SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = ${text}` : `DO $$ BEGIN RAISE ${text}; END $$`,
+    )
+
+    expect(log).toContain(isMysql ? '45000' : 'P0001')
+    expect(log).not.toContain('user ann')
   })
 
   it('names a missing column', async () => {

@@ -1,25 +1,46 @@
 // Detects `inbox.once` inside a handler for the same consumer and event, where its effect would always be skipped.
+import type * as AsyncHooks from 'node:async_hooks'
 import { ConfigurationError } from '../../core/model/errors.js'
+import { findBuiltinModule } from '../../core/model/node-process.js'
 import { processWide } from '../../core/model/process-wide.js'
 import type { InboxScope } from '../../store/shared/inbox-port.js'
 import type { InsertedRecord } from './record.js'
 import type { InboxSession } from './session.js'
 
-/** Multiple inboxes can have the same consumer, so they share this set. */
-const runningEffects = processWide('running-effects', () => new Set<InsertedRecord>())
+/** Multiple inboxes can have the same consumer, so they share this state. */
+const { runningEffects, enclosingCalls } = processWide('running-effects', () => {
+  const hooks = findBuiltinModule('node:async_hooks') as typeof AsyncHooks | undefined
+  return {
+    /** Maps each running effect to whether the inbox started its transaction. */
+    runningEffects: new Map<InsertedRecord, boolean>(),
+    enclosingCalls: hooks && new hooks.AsyncLocalStorage<readonly InsertedRecord[]>(),
+  }
+})
 
-export async function trackEffect<Value>(inserted: InsertedRecord, effect: () => Promise<Value>): Promise<Value> {
-  runningEffects.add(inserted)
+export async function trackEffect<Value>(
+  inserted: InsertedRecord,
+  ownsTransaction: boolean,
+  effect: () => Promise<Value>,
+): Promise<Value> {
+  runningEffects.set(inserted, ownsTransaction)
   try {
-    return await effect()
+    if (ownsTransaction || enclosingCalls === undefined) {
+      return await effect()
+    }
+    return await enclosingCalls.run([...(enclosingCalls.getStore() ?? []), inserted], effect)
   } finally {
     runningEffects.delete(inserted)
   }
 }
 
-/** Returns the records of this consumer and event whose effects are running in this process. */
-export function findRunningEffects({ schema, consumer }: InboxScope, eventId: string): InsertedRecord[] {
-  return [...runningEffects].filter(
+/**
+ * Returns the running effects of this consumer and event that might have made the current call. Only a handler can use
+ * a transaction that the inbox started. A caller's transaction can also contain concurrent duplicates, so only the async
+ * context shows whether they're nested.
+ */
+export function findEnclosingEffects({ schema, consumer }: InboxScope, eventId: string): InsertedRecord[] {
+  const handlers = [...runningEffects].filter(([, ownsTransaction]) => ownsTransaction).map(([inserted]) => inserted)
+  return [...handlers, ...(enclosingCalls?.getStore() ?? [])].filter(
     ({ record }) => record.eventId === eventId && record.consumer === consumer && record.schema === schema,
   )
 }
