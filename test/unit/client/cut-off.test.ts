@@ -33,7 +33,8 @@ test.for(['before', 'after'])(
     await vi.runAllTimersAsync()
 
     expect(await failure).toMatchObject({ code: 'HandlerTimedOut' })
-    expect(steps).toEqual(['returned', 'released'])
+    // A second transaction can follow, which looks for a half commit.
+    expect(steps.slice(0, 2)).toEqual(['returned', 'released'])
   },
 )
 
