@@ -1,6 +1,10 @@
 // Tracks the calls of `tx.commit` that come from a callback or handler instead of the transaction's owner.
 import type { SqlError } from '../../core/model/errors.js'
-import type { DataApiTransaction } from './transaction.js'
+
+interface Transaction {
+  commit(): Promise<void>
+  lostBy(): SqlError | undefined
+}
 
 export interface CommitCall {
   /** The number of running inbox handlers, which must not commit. */
@@ -13,13 +17,13 @@ export interface CommitCall {
 }
 
 /** Also keyed by the error that aborted the transaction because that's all a user's wrapper passes through. */
-export const commitCalls: WeakMap<DataApiTransaction | SqlError, CommitCall> = new WeakMap()
+export const commitCalls: WeakMap<Transaction | SqlError, CommitCall> = new WeakMap()
 
-export const findCommitCall = (tx: DataApiTransaction): CommitCall | undefined =>
+export const findCommitCall = (tx: Transaction): CommitCall | undefined =>
   commitCalls.get(tx) ?? commitCalls.get(tx.lostBy() ?? tx)
 
 /** Commits for `database.transaction`, whose commit waits for any running handlers instead of being rejected. */
-export function commitAsOwner(tx: DataApiTransaction): Promise<void> {
+export function commitAsOwner(tx: Transaction): Promise<void> {
   const commitCall: Partial<CommitCall> = commitCalls.get(tx) ?? {}
   commitCall.isOwnerCalling = true
   try {
@@ -30,7 +34,7 @@ export function commitAsOwner(tx: DataApiTransaction): Promise<void> {
 }
 
 /** Aborts the transaction if `work` calls `commit`. Has no effect on a stub or a wrapper. */
-export async function withoutCommit<Value>(tx: DataApiTransaction, work: () => Promise<Value>): Promise<Value> {
+export async function withoutCommit<Value>(tx: Transaction, work: () => Promise<Value>): Promise<Value> {
   const commitCall = commitCalls.get(tx) ?? { runningHandlers: 0 }
   commitCall.runningHandlers++
   try {
