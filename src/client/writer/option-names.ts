@@ -4,6 +4,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 const GUESSES: Readonly<Record<string, RegExp>> = {
   schema: /^(outbox)?schema(name)?$/,
   defaultHeaders: /^getdefaultheaders$/,
+  maxAttempts: /^(attempts|(max)?(re)?tries)$/,
   onDuplicate: /^(if|on|throwon|skipon|skip)duplicate(s|key)?$/,
 }
 /** Names such as `$schema` and `scheme` look like typos, but they're common in shared configuration objects. */
