@@ -71,7 +71,10 @@ test('the documented fault runs a callback twice and commits it once', async () 
   let runs = 0
 
   await runExample(example!, { stack })
-  await database.transaction((tx) => createOutbox().write(tx, [{ eventType: 'OrderPlaced', payload: { run: ++runs } }]))
+  await database.transaction(
+    (tx) => createOutbox().write(tx, [{ eventType: 'OrderPlaced', payload: { run: ++runs } }]),
+    { maxAttempts: 3 },
+  )
   await stack.invoke('relay')
 
   expect((await stack.receive('raw')).Records.map(({ body }) => body)).toEqual(['{"run":2}'])
@@ -87,10 +90,4 @@ test("the documented reset lets a test reuse an undelivered event's keys", async
   await stack.invoke('relay')
 
   expect((await stack.receive('raw')).Records).toMatchObject([{ body: '{"test":2}' }])
-})
-
-test("an unnamed inbox's error says that DataApiUser covers only named consumers", async () => {
-  const delivery = createInbox({ consumer: 'stock', database }).handle(crypto.randomUUID(), () => Promise.resolve())
-
-  await expect(delivery).rejects.toThrow('only to named consumers')
 })

@@ -126,6 +126,7 @@ function createShopStack(release: typeof current): Stack {
     routes,
     canary: 'on',
     dashboard: 'on',
+    alarms: { consumers: { stock: ['OrderPlaced'] } },
   })
   for (const id of ['First', 'Second']) {
     outbox.addDeadLetterAlarm('work', new Queue(stack, id))
