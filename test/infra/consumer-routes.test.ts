@@ -72,7 +72,7 @@ describe("the check of a ConsumerQueue's routes", () => {
     expect(shop.getMessages()).toEqual([
       `refusal: Shop/orders: Stock/Queue subscribes to "OrderPlaced", but the first matching route, routes[1] ("${route.eventType}"), ` +
         `does not send it to "bus". Unless these events reach the consumer another way, ${fix}. To deploy anyway, call ` +
-        "Annotations.of(construct).acknowledgeWarning('aurora-outbox-relay:routedElsewhere:OrderPlaced') on that construct or its stack",
+        "Annotations.of(construct).acknowledgeWarning('aurora-outbox-relay:routedElsewhere:OrderPlaced') on Shop/orders or its stack",
     ])
   })
 
@@ -283,7 +283,7 @@ describe("the check of a ConsumerQueue's source", () => {
       'refusal: Shop/orders: Stock/Queue accepts "Order Placed" only from ["prd"], but this outbox sends that type to "bus" with ' +
         'the source "prod". Unless the consumer expects these events from another publisher, correct its source, or ' +
         "the outbox's source or sourceByType. To deploy anyway, call " +
-        "Annotations.of(construct).acknowledgeWarning('aurora-outbox-relay:otherSource:Order%20Placed') on that construct or its stack",
+        "Annotations.of(construct).acknowledgeWarning('aurora-outbox-relay:otherSource:Order%20Placed') on Shop/orders or its stack",
     ])
   })
 
