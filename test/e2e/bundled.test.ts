@@ -56,7 +56,7 @@ describe('a bundled and minified service without the optional packages', async (
       'classes' | 'missing',
       Record<string, unknown>
     >
-    expect(Object.keys(classes)).toEqual(expect.arrayContaining(['OutboxError', 'SqlError', 'KeyBusyError']))
+    expect(Object.keys(classes)).toEqual(expect.arrayContaining(['OutboxError', 'SqlError', 'DuplicateEventError']))
     for (const name of Object.keys(classes)) {
       // Handlers throw NonRetryableError, so it isn't one of the package's own errors and has no code.
       const expected = name === 'NonRetryableError' ? [name, null, false] : [name, expect.any(String), true]
