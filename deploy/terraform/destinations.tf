@@ -29,7 +29,7 @@ locals {
     for name in local.queue_destinations : name => {
       account     = split(":", local.destinations[name].queueArn)[4]
       name        = split(":", local.destinations[name].queueArn)[5]
-      lag_seconds = lookup(var.alarm_lag_seconds, name, 172800)
+      lag_seconds = try(tonumber(local.configured_destinations[name].lagThresholdSeconds), 172800)
     }
   }
 
@@ -42,7 +42,7 @@ locals {
   # Pass all properties to the functions except deployment-only ones, and convert queue and bus ARNs to the relay's format.
   destination_settings = {
     for name, destination in local.configured_destinations : name => merge(
-      { for key, value in destination : key => value if !contains(["keyArn", "securityGroupId", "queueArn", "eventBusArn"], key) },
+      { for key, value in destination : key => value if !contains(["keyArn", "securityGroupId", "queueArn", "eventBusArn", "lagThresholdSeconds"], key) },
       {
         for key, arn in destination : "queueUrl" => format(
           "https://sqs.%s.%s/%s/%s", local.region, data.aws_partition.current.dns_suffix, split(":", arn)[4], split(":", arn)[5]

@@ -173,18 +173,6 @@ variable "alarm_topic_arns" {
   }
 }
 
-variable "alarm_lag_seconds" {
-  description = "How long a message can wait in a queue before \"Consumer lag\" fires, by destination name. Keep it below the queue's retention period. Default: 172800 (2 days)."
-  type        = map(number)
-  default     = {}
-  nullable    = false
-
-  validation {
-    condition     = alltrue([for seconds in var.alarm_lag_seconds : try(seconds >= 60 && seconds < 1209600, false)])
-    error_message = "Each value in alarm_lag_seconds must be at least 60 and less than 1209600 (14 days). Received: ${jsonencode(var.alarm_lag_seconds)}."
-  }
-}
-
 variable "settings_secrets" {
   description = "The number of secrets per function for storing destinations and routes that exceed Lambda's 4 kB environment limit. An error tells you when to increase it."
   type        = number

@@ -137,6 +137,23 @@ describe('the Consumer lag alarm', () => {
     expect(getLagAlarm(created, 'Outbox').Threshold).toBe(seconds)
   })
 
+  it("uses an existing queue's lagThresholdSeconds instead of the default alarm", () => {
+    const queueArn = 'arn:aws:sqs:eu-central-1:111122223333:mail'
+    const destinations = { mail: { type: 'sqs', queueArn, lagThresholdSeconds: 604_800 } }
+
+    const alarms = Object.values(
+      getResourcesByType(exampleTemplate({ destinations, routes: [] }), 'AWS::CloudWatch::Alarm'),
+    )
+
+    expect(JSON.stringify(alarms).match(/"Threshold":(604800|172800)/g)).toEqual(['"Threshold":604800'])
+  })
+
+  it('rejects lagThresholdSeconds beside create', () => {
+    const destinations = { mail: { type: 'sqs', create: {}, lagThresholdSeconds: 900 } }
+
+    expect(() => exampleStack({ destinations, routes: [] })).toThrow('Move it into destinations.mail.create')
+  })
+
   it("requires a lagThresholdSeconds below the queue's retention period", () => {
     const destinations = { mail: { type: 'sqs', create: { lagThresholdSeconds: 86_400, retentionDays: 1 } } }
 

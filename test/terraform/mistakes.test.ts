@@ -46,13 +46,9 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'endpoint.engine must be "postgres" or "mysql", even for Aurora. Received: "aurora-mysql".',
     'alarm_email is set, but so is alarm_topic_arns',
   ],
-  alarms: [
-    { alarm_topic_arns: [buildTestArn('sns', 'on-call.fifo')], alarm_lag_seconds: { orders: 59 } },
-    'alarm_topic_arns contains a FIFO topic',
-    'Each value in alarm_lag_seconds must be at least 60 and less than 1209600 (14 days). Received: {"orders":59}.',
-  ],
+  alarms: [{ alarm_topic_arns: [buildTestArn('sns', 'on-call.fifo')] }, 'alarm_topic_arns contains a FIFO topic'],
   two_addresses: [{ alarm_email: 'a@example.com,b@example.com' }, 'alarm_email must be a valid email'],
-  lag_name: [{ alarm_lag_seconds: { order: 600 } }, 'alarm_lag_seconds contains order, which is not a destination'],
+  lag_threshold: [{ destinations: { orders: { ...orders, lagThresholdSeconds: 59 } } }, 'lagThresholdSeconds'],
   ineffective_routes: [
     { destinations: { bus: orders, billing: orders }, routes: pairedRoutes },
     `: ${routeProblems.join(', and ')}. Move it before that route`,
