@@ -2,7 +2,14 @@
 import { sql as drizzleSql } from 'drizzle-orm'
 import { drizzle as drizzleOnMysql2 } from 'drizzle-orm/mysql2'
 import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres'
-import { Kysely, MysqlDialect, PostgresDialect, sql as kyselySql } from 'kysely'
+import {
+  CompiledQuery,
+  Kysely,
+  MysqlDialect,
+  PostgresDialect,
+  SingleConnectionProvider,
+  sql as kyselySql,
+} from 'kysely'
 import mysql from 'mysql2'
 import pg from 'pg'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -167,25 +174,6 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
       expect(await result.catch(printError)).toContain(FAILED_WRITE)
       expect(await listStored()).toEqual([])
     })
-
-    test.for([0, 1, 2])('spares a waiting request if a rollback overtakes it after %i statements', async (count) => {
-      const decline = async (tx: never): Promise<never> => {
-        for (let index = 0; index < count; index++) {
-          await library.send(tx, 'SELECT 1')
-        }
-        throw new Error('declined')
-      }
-      let failedWrite: Promise<unknown> | undefined
-
-      const declined = library.transaction((tx) => Promise.all([(failedWrite = fail(tx)), decline(tx)])).catch(ignore)
-      await library.transaction(async (tx) => {
-        await failedWrite?.catch(ignore)
-        await placeOrder(tx)
-      })
-      await declined
-
-      expect(await listStored()).toEqual(['change', 'event'])
-    })
   })
 
   test("an invalid write that isn't awaited makes the commit throw", async () => {
@@ -230,6 +218,118 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
 
       expect(query).toHaveBeenCalledTimes(isMysql ? 1 + mysqlLookups + statusQueries : 1)
     })
+  })
+})
+
+/** Imitates a version of pg or mysql2 that doesn't report the transaction's status. */
+function withoutStatus(library: Library): Library {
+  const transaction: Library['transaction'] = async (work) => {
+    const client = await connect()
+    const connection = (isMysql ? Reflect.get(client, 'connection') : client) as object
+    const name = isMysql ? 'serverStatus' : 'getTransactionStatus'
+    const descriptor = Object.getOwnPropertyDescriptor(connection, name)
+    if (descriptor?.get !== ignore) {
+      Reflect.defineProperty(connection, name, { get: ignore, set: ignore, configurable: true })
+      onTestFinished(() => {
+        Reflect.deleteProperty(connection, name)
+        Object.defineProperties(connection, descriptor === undefined ? {} : { [name]: descriptor })
+      })
+    }
+    client.release()
+    return library.transaction(work)
+  }
+  return { ...library, transaction }
+}
+
+/** Imitates Kysely 0.27, whose transactions still provide their connection after they end. */
+const inOldKyselyTransaction: Library['transaction'] = (work) =>
+  kysely.getExecutor().provideConnection(async (connection) => {
+    const executor = kysely.getExecutor().withConnectionProvider(new SingleConnectionProvider(connection))
+    try {
+      await connection.executeQuery(CompiledQuery.raw('begin'))
+      await work({ isTransaction: true, getExecutor: () => executor } as never)
+      await connection.executeQuery(CompiledQuery.raw('commit'))
+    } catch (error) {
+      await connection.executeQuery(CompiledQuery.raw('rollback'))
+      throw error
+    }
+  })
+
+const olderLibraries = Object.entries(libraries).map(([name, library]): [string, Library] => [
+  `${name} in an older version`,
+  name === 'Kysely' ? { ...library, transaction: inOldKyselyTransaction } : withoutStatus(library),
+])
+
+describe.each([...Object.entries(libraries), ...olderLibraries])('a running write with %s', (_, library) => {
+  const createUsedOutbox = async (schema?: string): Promise<Outbox<never>> => {
+    const outbox = library.createOutbox({ schema })
+    await library.transaction((tx) => outbox.write(tx, [])).catch(ignore)
+    return outbox
+  }
+
+  /** Rolls back after `count` statements while `write` is running and another request is waiting for the connection. */
+  async function overtake(write: (tx: never) => Promise<unknown>, count: number): Promise<void> {
+    const decline = async (tx: never): Promise<never> => {
+      for (let index = 0; index < count; index++) {
+        await library.send(tx, 'SELECT 1')
+      }
+      throw new Error('declined')
+    }
+    let failedWrite: Promise<unknown> | undefined
+
+    const declined = library.transaction((tx) => Promise.all([(failedWrite = write(tx)), decline(tx)])).catch(ignore)
+    await library.transaction(async (tx) => {
+      await failedWrite?.catch(ignore)
+      await library.send(tx, insertMark('change'))
+      await library.createOutbox().write(tx, [buildEvent()])
+    })
+    await declined
+  }
+
+  describe.each(FAILURES)('that fails because of $failure', ({ fields, schema }) => {
+    test.for([0, 1, 2])('spares a waiting request if a rollback overtakes it after %i statements', async (count) => {
+      const outbox = await createUsedOutbox(schema)
+
+      await overtake((tx) => outbox.write(tx, [buildEvent(fields)]), count)
+
+      expect(await listStored()).toEqual(['change', 'event'])
+    })
+  })
+
+  test('spares a waiting request if a rollback overtakes an invalid first write', async () => {
+    await overtake((tx) => library.createOutbox().write(tx, [buildEvent({ eventType: '' })]), 0)
+
+    expect(await listStored()).toEqual(['change', 'event'])
+  })
+
+  test('makes the commit throw if it fails among concurrent writes', async () => {
+    const outbox = await createUsedOutbox()
+    const events = [buildEvent(), buildEvent({ idempotencyKey: EXISTING_KEY }), buildEvent()]
+
+    const result = library.transaction((tx) => Promise.allSettled(events.map((event) => outbox.write(tx, [event]))))
+
+    expect(await result.catch(printError)).toContain(FAILED_WRITE)
+    expect(await listStored()).toEqual([])
+  })
+
+  test('leaves the connection as it was after concurrent writes', async () => {
+    const outbox = await createUsedOutbox()
+    const listMembers = async (): Promise<unknown[]> => {
+      const client = await connect()
+      client.release()
+      const kyselyConnection = await kysely.getExecutor().provideConnection((found) => Promise.resolve(found))
+      const connection = (isMysql ? Reflect.get(client, 'connection') : client) as object
+      return [connection, kyselyConnection].flatMap((target) => [
+        Object.getOwnPropertySymbols(target),
+        ...['query', 'execute', 'executeQuery'].map((name) => Object.getOwnPropertyDescriptor(target, name)),
+      ])
+    }
+    const before = await listMembers()
+
+    await library.transaction((tx) => Promise.all([1, 2, 3].map(() => outbox.write(tx, [buildEvent()]))))
+
+    expect(await listMembers()).toEqual(before)
+    expect(await listStored()).toEqual(['event', 'event', 'event'])
   })
 })
 
