@@ -57,7 +57,7 @@ function addedOneByOne(): Stack {
 it.each([
   ['created queues', created('sqs', { lagThresholdSeconds: 600 }), 330],
   ['created buses', created('eventbridge'), 230],
-  ['individually added queues with separate KMS keys', addedOneByOne, 110],
+  ['individually added queues with separate KMS keys', addedOneByOne, 210],
 ])('1,000 routes to 100 %s stay within AWS quotas', (_, create, alarmCount) => {
   const stack = create()
   let alarms = 0
