@@ -13,7 +13,7 @@ interface IntendedDifference {
   readonly location: RegExp
 }
 
-/** Each entry also needs a line in the changelog or the upgrade notes. */
+/** Each entry also needs an upgrade step in the changelog. */
 const intendedDifferences: readonly IntendedDifference[] = [
   {
     release: 'c23bd736',

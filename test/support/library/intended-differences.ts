@@ -1,4 +1,4 @@
-// The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade note.
+// The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade step.
 // After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
 import { canUndoFailedWrite } from './limits.js'
