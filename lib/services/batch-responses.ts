@@ -25,8 +25,14 @@ export function announceBatchResponses(handler: LambdaFunction, queue: IQueue, m
  * the queue may have its own condition or wait for the function, and a reference would make the template invalid.
  */
 function canReference(handler: LambdaFunction, queue: IQueue): boolean {
+  // The app can also remove the queue's resource.
+  const queueResource = queue.node.defaultChild as CfnResource | undefined
+  if (queueResource === undefined) {
+    return false
+  }
+
   const resource = handler.node.defaultChild as CfnResource | undefined
-  const condition = findFinalCondition(queue.node.defaultChild as CfnResource)
+  const condition = findFinalCondition(queueResource)
   const hasOwnCondition = condition !== undefined && condition !== (resource && findFinalCondition(resource))
   return !hasOwnCondition && !waitsFor(queue, resource)
 }
