@@ -140,7 +140,7 @@ function* npxDownloadsNothing(): Iterable<Problem> {
 }
 
 function* manualIsPublished(): Iterable<Problem> {
-  for (const file of documents.filter((page) => /^docs\/(guide|reference)\//.test(page) && !isInPackage(page))) {
+  for (const file of documents.filter((page) => page.startsWith('docs/') && !isInPackage(page))) {
     yield { file, line: 1, message: '"files" in package.json leaves this page out of the npm package' }
   }
 }

@@ -18,10 +18,9 @@ const OTHER_CHANGE =
 
 /** Returns the text of every section of the users' pages, by names such as `reference/runbook.md#Failed events`. */
 export function readSections(): ReadonlyMap<string, string> {
-  const pages = ['guide', 'reference'].flatMap((folder) =>
-    readdirSync(`docs/${folder}`).map((file) => `${folder}/${file}`),
-  )
-  return new Map(pages.filter((page) => page.endsWith('.md')).flatMap(readPageSections))
+  const files = readdirSync('docs', { recursive: true, encoding: 'utf8' })
+  const pages = files.filter((file) => /^(start|guide|operate|reference)\/.*\.md$/.test(file))
+  return new Map(pages.flatMap(readPageSections))
 }
 
 function readPageSections(page: string) {
