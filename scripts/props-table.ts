@@ -1,4 +1,4 @@
-// The table of the construct's settings in docs/reference/construct.md. settings-table.ts puts it into the page.
+// The table of the construct's settings in docs/reference/constructs.md. settings-table.ts puts it into the page.
 import { alarmSettings, stackSettings, type StackSettings } from '../src/config/stack-settings.js'
 
 /** Lists the props whose names differ from those in the configuration file. */

@@ -25,7 +25,7 @@ export const generatedPages = (): Readonly<Record<string, string>> => ({
     'docs/reference/configuration.md',
     buildConfigurationTables(),
   ),
-  'docs/reference/construct.md': renderPageWithTables('docs/reference/construct.md', { props: buildPropsTable() }),
+  'docs/reference/constructs.md': renderPageWithTables('docs/reference/constructs.md', { props: buildPropsTable() }),
   'docs/reference/logs-and-metrics.md': renderLogsAndMetrics(),
 })
 

@@ -1,4 +1,4 @@
-# Runs `outbox run`. For instructions, see docs/guide/kubernetes.md.
+# Runs `outbox run`. For instructions, see docs/guide/run-as-a-process.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

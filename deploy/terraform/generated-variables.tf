@@ -396,7 +396,7 @@ variable "alarm_email" {
 }
 
 variable "alarm_runbook_url" {
-  description = "The URL of your copy of the runbook. Each alarm links to its section. Default: `docs/reference/runbook.md` in the package."
+  description = "The URL of your copy of the runbook. Each alarm links to its section. Default: `docs/operate/runbook.md` in the package."
   type        = string
   default     = null
 

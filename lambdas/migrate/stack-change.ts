@@ -72,7 +72,7 @@ export async function checkOutboxNotAbandoned(
 
   throw new SchemaError(
     `this deployment changes the cluster, database or schema, but the new location has no outbox in schema "${context.schema}". ` +
-      'Events in the previous outbox would never be delivered. Restore or copy the database first (docs/reference/restore.md). ' +
+      'Events in the previous outbox would never be delivered. Restore or copy the database first (docs/operate/restore.md). ' +
       'To start with an empty outbox, stop writing to the previous one, wait until outbox status shows no events there, ' +
       `and set takeOverFrom to "${movedInstallation}" for one deployment`,
   )

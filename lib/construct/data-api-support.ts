@@ -5,7 +5,7 @@ import { throwConfigError } from '../../src/config/problem.js'
 import { warn } from '../shared/warnings.js'
 
 /** The fix to suggest when a database doesn't support the Data API. */
-export const directAdvice = 'set connection to "direct" (docs/reference/vpc.md)'
+export const directAdvice = 'set connection to "direct" (docs/guide/vpc.md)'
 
 /**
  * The minimum version for the Data API, per major version. Older major versions don't support it, and newer ones always

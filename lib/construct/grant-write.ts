@@ -44,7 +44,7 @@ export function warnIfNoWriterGranted(outbox: IConstruct): void {
       'nothingRings',
       'profile is "on-demand", but no service in this app invokes the relay, so events may wait for its next scheduled run, by ' +
         'default until midnight UTC. Call grantWrite for each function that writes events. Services outside this app must invoke ' +
-        'the relay after each commit. See docs/guide/on-demand.md',
+        'the relay after each commit. See docs/guide/profiles.md',
     )
   })
 }
@@ -152,7 +152,7 @@ function warnIfCannotRing({ construct, needsRing }: WrittenOutbox, grantee: IGra
     'writerMustRing',
     `${Construct.isConstruct(grantee) ? grantee.node.path : 'The grantee'} ${reason}, so grantWrite cannot make it invoke this relay ` +
       'after a commit. With the "on-demand" profile, its events wait for the next scheduled run unless your code invokes the relay. ' +
-      'See docs/guide/on-demand.md',
+      'See docs/guide/profiles.md',
   )
 }
 

@@ -169,7 +169,7 @@ export function createNetwork(
     warn(
       scope,
       'directWithoutVpc',
-      'The functions run outside a VPC, so they can connect only to a public database. See docs/reference/vpc.md',
+      'The functions run outside a VPC, so they can connect only to a public database. See docs/guide/vpc.md',
     )
   }
   return undefined

@@ -105,7 +105,7 @@ export function checkEndpoints(
     return
   }
 
-  const advice = `they need ${requirements.join(', and ')}. See docs/reference/vpc.md`
+  const advice = `they need ${requirements.join(', and ')}. See docs/guide/vpc.md`
   // The routes of an imported subnet are unknown, unless it is imported as isolated.
   const isCertain = subnetsWithoutNat.some(
     (subnet) => Subnet.isVpcSubnet(subnet) || network.vpc.isolatedSubnets.includes(subnet),

@@ -1,6 +1,6 @@
-/** The description of an alarm. The linter compares the sections and commands with docs/reference/runbook.md. */
+/** The description of an alarm. The linter compares the sections and commands with docs/operate/runbook.md. */
 export interface AlarmText {
-  /** The heading in docs/reference/runbook.md. Its anchor must be the alarm name in kebab case. */
+  /** The heading in docs/operate/runbook.md. Its anchor must be the alarm name in kebab case. */
   readonly section: string
   /**
    * The text after "Outbox <installation>: ". Placeholders in angle brackets are substituted here and in the command.
@@ -182,4 +182,4 @@ export const onDemandAlarms = [
 ] as const satisfies AlarmName[]
 
 /** The path of the runbook, in both the package and the repository. */
-export const runbook = 'docs/reference/runbook.md'
+export const runbook = 'docs/operate/runbook.md'

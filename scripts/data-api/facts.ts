@@ -39,7 +39,7 @@ export interface Fact {
    * code doesn't read in a separate fact.
    */
   readonly reliedOnBy?: string
-  /** How the local Data API intentionally differs. Also listed in docs/reference/local.md. */
+  /** How the local Data API intentionally differs. Also listed in docs/reference/local-stack.md. */
   readonly localDifference?: string
   readonly steps?: readonly Step[]
   /** A fact has this instead of steps if it needs minutes, or a cluster in a special state. */

@@ -82,7 +82,7 @@ function* commandsExist(): Iterable<Problem> {
 
   for (const file of documents) {
     // The example and its tutorial also run the example's own scripts.
-    const scripts = { ...manifest.scripts, ...(file.includes('serverless') && example.scripts) }
+    const scripts = { ...manifest.scripts, ...(/serverless|tutorial/.test(file) && example.scripts) }
     for (const { text, line } of find(read(file), /npm run (?:--silent )?([a-z:-]+)/g)) {
       if (!Object.hasOwn(scripts, text)) {
         yield { file, line, message: `package.json has no script "${text}"` }

@@ -148,7 +148,7 @@ describe('after a handler commits early and then fails', () => {
   }
 
   async function runRunbookSql(choice: 'finished' | 'undone'): Promise<void> {
-    const section = /^#+ Partly handled events\n([^]*?)^#/m.exec(readFileSync('docs/reference/runbook.md', 'utf8'))
+    const section = /^#+ Partly handled events\n([^]*?)^#/m.exec(readFileSync('docs/operate/runbook.md', 'utf8'))
     const [finished = '', undone = ''] = findCodeBlocks(section?.[1] ?? '', 'sql')
     const sql = choice === 'finished' ? finished : undone
     await server.rival.query(sql.replaceAll("'stock'", `'${CONSUMER}'`).replaceAll('<event id>', `message/${id}`))

@@ -37,8 +37,8 @@ const recordSql = blocksBelow(...guide, 'sql').find((sql) =>
   sql.includes(rig.engine === 'mysql' ? '-- MySQL' : '-- PostgreSQL'),
 )!
 // If the guide doesn't link to the settings, the reader keeps the SDK's default.
-const settings = readSection(...guide).includes('writing.md#the-sdks-retries')
-  ? readSection('docs/reference/writing.md', "### The SDK's retries")
+const settings = readSection(...guide).includes('#the-sdks-retries')
+  ? readSection('docs/guide/plain-sql.md', "## The SDK's retries")
   : ''
 const maxAttempts = Number(/new RDSData\(\{ maxAttempts: (\d+) \}\)/.exec(settings)?.[1] ?? 3)
 const client = new RDSData({ ...api.clientConfig, maxAttempts })

@@ -181,7 +181,7 @@ it.skipIf(isMysql)("Drizzle's migrate() installs the outbox and the inbox throug
 })
 
 describe.runIf(isMysql)("the manual's code for a MySQL script without DELIMITER", () => {
-  const example = getExample(readFileSync('docs/reference/migrations.md', 'utf8'), 'mysql script')
+  const example = getExample(readFileSync('docs/operate/schema.md', 'utf8'), 'mysql script')
 
   async function apply(script: string): Promise<void> {
     const tool = await connectAsTool()

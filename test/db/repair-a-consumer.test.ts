@@ -12,9 +12,9 @@ import { isMysql } from '../support/database/engine.js'
 import { delivered, startQueueRig } from '../support/database/queue-rig.js'
 import { buildCopySql, readMoveSection } from '../support/procedures/event-types.js'
 
-const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer missed', 'sql')
+const [query = ''] = blocksBelow('docs/operate/replay.md', '### Find all events that a consumer missed', 'sql')
 const [skipSql = '', undoSkipSql = ''] = blocksBelow(
-  'docs/reference/runbook.md',
+  'docs/operate/runbook.md',
   '### A message can never succeed',
   'sql',
 )
@@ -125,7 +125,7 @@ test.each([
   { name: 'no key', firstHasKey: false, replayHasKey: false, copies: 2 },
   { name: 'a key only in the replay', firstHasKey: false, replayHasKey: true, copies: 2 },
 ])('after --again, two consumers with $name have written $copies of each event', async (row) => {
-  const [example = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '## Handlers that write events', 'ts')
+  const [example = ''] = blocksBelow('docs/operate/replay.md', '## Handlers that write events', 'ts')
   const template = /idempotencyKey = `(.*)`/.exec(example)![1]!
   const id = randomUUID()
 

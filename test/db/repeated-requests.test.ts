@@ -10,7 +10,7 @@ const database = api.databaseAs()
 const execute = (sql: string) => database.execute({ sql, repeatable: true })
 await execute('CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)')
 
-const [example] = blocksBelow('docs/guide/write-events.md', '## Prevent duplicates with an idempotency key', 'ts')
+const [example] = blocksBelow('docs/start/write-events.md', '## Prevent duplicates with an idempotency key', 'ts')
 
 function runExample(log: (message: string) => void): Promise<void> {
   const scope = { database, outbox: createOutbox(), DuplicateEventError, console: { log } }

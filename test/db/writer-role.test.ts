@@ -13,7 +13,7 @@ test('a service can write events if the documented SQL granted it outbox_writer 
   const { role, database } = team.app
   await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')
 
-  const blocks = blocksBelow('docs/reference/construct.md', '### Create roles in your migrations', 'sql')
+  const blocks = blocksBelow('docs/guide/existing-app.md', '## Create roles in your migrations', 'sql')
   const [postgres, mysql] = blocks.map((sql) => sql.split(';\n').slice(0, -1))
 
   // A second stage of the cluster finds the roles.

@@ -1,4 +1,4 @@
-// Runs the service and consumer from docs/guide/other-libraries.md as separate database users with the guide's grants.
+// Runs the service and consumer from docs/guide/database-libraries.md as separate database users with the guide's grants.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
@@ -8,7 +8,7 @@ import { createTestFolder } from '../support/commands/temporary-folder.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
-const section = readSections().get('guide/other-libraries.md#Drizzle on the Data API')!
+const section = readSections().get('guide/database-libraries.md#Drizzle on the Data API')!
 const statements = findCodeBlocks(section, 'sql')[0]!.split(';').slice(0, -1)
 
 const program = `

@@ -19,9 +19,9 @@ import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 import { runExample } from '../support/manual/run-example.js'
 
-const DEPLOY = 'docs/guide/deploy.md'
-const WRITE = 'docs/guide/write-events.md'
-const CONSUME = 'docs/guide/consume-once.md'
+const DEPLOY = 'docs/start/deploy.md'
+const WRITE = 'docs/start/write-events.md'
+const CONSUME = 'docs/start/consume-events.md'
 const USER_HEADING = '## Create a database user for your service'
 
 const getCode = (page: string, heading: string, language = 'ts') => blocksBelow(page, heading, language)[0]!
@@ -47,7 +47,7 @@ const stackCode = [
   getCode(DEPLOY, '## Add the construct to your CDK app').replace('alarms: {', `alarms: { ${declaration}`),
   getCode(WRITE, USER_HEADING),
   getCode(CONSUME, '## Connect the queue'),
-  getCode('docs/guide/go-to-production.md', '## Set up on-call access'),
+  getCode('docs/operate/cli-tasks.md', '## Set up on-call access'),
 ]
 await runExample(stackCode.join('\n').replaceAll('(this,', '(shop,'), {
   ...constructs,

@@ -1,4 +1,4 @@
-// Follows docs/guide/on-demand.md using the tutorial application and a Drizzle service.
+// Follows docs/guide/profiles.md using the tutorial application and a Drizzle service.
 import { randomUUID } from 'node:crypto'
 import { readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -32,7 +32,7 @@ afterAll(() => tempDir.remove())
 /** Applies the guide's `diff` blocks to the tutorial stack and synthesizes the result. */
 async function synthesizeOnDemandShop(): Promise<Template> {
   let source = await readFile(`${example}/lib/shop-stack.ts`, 'utf8')
-  for (const diff of readCodeBlocks('docs/guide/on-demand.md', 'diff')) {
+  for (const diff of readCodeBlocks('docs/guide/profiles.md', 'diff')) {
     const before = diff.replaceAll(/^\+.*\n/gm, '').replaceAll(/^[ -]/gm, '')
     if (source.split(before).length !== 2) {
       throw new Error(`the tutorial's stack does not have this exactly once:\n${before}`)

@@ -1,4 +1,4 @@
-// Runs the polling loop from docs/reference/consuming.md against the local stack's queues.
+// Runs the polling loop from docs/reference/inbox.md against the local stack's queues.
 import { SQS, type ReceiveMessageCommandInput } from '@aws-sdk/client-sqs'
 import pg from 'pg'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { sdkOptions } from '../support/local-stack/local-services.js'
 import { startTestStack } from '../support/local-stack/test-stack.js'
 import { runExample } from '../support/manual/run-example.js'
 
-const [loop = ''] = blocksBelow('docs/reference/consuming.md', '## Poll a queue yourself', 'js')
+const [loop = ''] = blocksBelow('docs/guide/other-consumers.md', '## Poll a queue yourself', 'js')
 
 /** A name's letter is its ordering key. */
 const NAMES = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'b2', 'b3', 'b4', 'b5']

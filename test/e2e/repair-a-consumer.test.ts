@@ -8,7 +8,7 @@ import { sdkOptions } from '../support/local-stack/local-services.js'
 import { startTestStack } from '../support/local-stack/test-stack.js'
 
 // Each test resolves an incident using the runbook's commands and SQL.
-const runbook = 'docs/reference/runbook.md'
+const runbook = 'docs/operate/runbook.md'
 type Values = Readonly<Record<string, string | undefined>>
 
 const destinations = {

@@ -10,7 +10,7 @@ import { readSections } from '../support/procedures/manual.js'
 
 const sections = readSections()
 const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!)
-const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-putevents-call.md#${heading}`)
+const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-publish-call.md#${heading}`)
 const [putEvents = ''] = getGuideBlocks('Replace a `putEvents` call')
 const [db = '', service = ''] = getGuideBlocks('2. Write the events in your transaction')
 const [grants = ''] = getGuideBlocks('3. Grant access to the outbox')
@@ -136,8 +136,8 @@ describe("the guide's tests pass", () => {
   })
 
   test("with a subclass of the service's own Data API client", async () => {
-    const [client = ''] = getCodeBlocks("guide/replace-a-dual-write.md#2. Disable the SDK's retries")
-    const [ownService = ''] = getCodeBlocks('guide/replace-a-dual-write.md#3. Write the event in your transaction')
+    const [client = ''] = getCodeBlocks("guide/replace-a-publish-call.md#2. Disable the SDK's retries")
+    const [ownService = ''] = getCodeBlocks('guide/replace-a-publish-call.md#3. Write the event in your transaction')
     const [events] = /\[\n.*'Order Placed'[^]*?\]\)/.exec(service)!
     const subclass = `
       import { RDSDataClient } from '@aws-sdk/client-rds-data'

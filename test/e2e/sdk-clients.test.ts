@@ -128,7 +128,7 @@ describe('outbox local, with the AWS SDK as its client', () => {
 
   it('delivers the event from the getting started example', async () => {
     const program = 'examples/javascript/first-event.mjs'
-    expect(readFileSync('docs/guide/get-started.md', 'utf8')).toContain(`\nnode ${program}\n`)
+    expect(readFileSync('docs/start/install.md', 'utf8')).toContain(`\nnode ${program}\n`)
 
     const { endpoint, region, resourceArn, secretArn, database, queues } = local.description
     const { stdout } = await promisify(execFile)(process.execPath, [program], {

@@ -43,7 +43,7 @@ test.each([
   ['standard', 'acme'],
   ['raw', undefined],
 ])("in the defaultHeaders example, a %s destination's handler sees the tenant as %s", async (destination, tenant) => {
-  const [example] = blocksBelow('docs/reference/writing.md', '### Add headers to every event', 'ts')
+  const [example] = blocksBelow('docs/reference/writer.md', '### Add headers to every event', 'ts')
   const inbox = createInbox({ consumer: destination, database })
   const log = vi.fn()
   const order = { orderId: crypto.randomUUID(), sku: 'book', quantity: 2 }
@@ -57,7 +57,7 @@ test.each([
 })
 
 test("the ALTER ROLE example increases a local user's idle timeout", async () => {
-  const [example] = blocksBelow('docs/reference/local.md', "## Increase a database user's timeout", 'ts')
+  const [example] = blocksBelow('docs/reference/local-stack.md', "## Increase a database user's timeout", 'ts')
   const stock = connect(await stack.createUser({ role: 'shop_stock' }))
 
   await runExample(example!, { owner })

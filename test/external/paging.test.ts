@@ -45,13 +45,13 @@ function save(name: string, text: string): string {
 }
 
 it('every Prometheus alert rule links to the runbook section with the same name', () => {
-  const headings = readFileSync('docs/reference/runbook.md', 'utf8').match(/(?<=^## ).+/gm)!
+  const headings = readFileSync('docs/operate/runbook.md', 'utf8').match(/(?<=^## ).+/gm)!
   for (const { alert, annotations } of rules) {
     const heading = headings.find(
       (candidate) => `outbox${candidate.replaceAll(' ', '')}`.toLowerCase() === alert.toLowerCase(),
     )
     const anchor = `#${heading?.toLowerCase().replaceAll(' ', '-')}`
-    expect(annotations['runbook']).toBe(`docs/reference/runbook.md${anchor}`)
+    expect(annotations['runbook']).toBe(`docs/operate/runbook.md${anchor}`)
     expect(annotations['runbook_url']).toBe(rules[0]!.annotations['runbook_url']!.replace('#backlog-age', anchor))
   }
 })
@@ -64,7 +64,7 @@ it.each([
     exp_labels: { severity: 'critical', installation: 'shop', destination: 'orders' },
     exp_annotations: {
       summary: 'Outbox shop: an event for orders has been waiting for over a minute',
-      runbook: 'docs/reference/runbook.md#backlog-age',
+      runbook: 'docs/operate/runbook.md#backlog-age',
       runbook_url: link,
     },
   }

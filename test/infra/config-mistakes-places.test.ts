@@ -45,7 +45,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a minCapacity of 0 with the continuous profile',
     { cluster: { create: { minCapacity: 0 }, database: 'orders' } },
-    'cluster.create.minCapacity is 0 to allow the cluster to pause, but the "continuous" profile polls it constantly. Set cluster.create.minCapacity to 0.5, or set profile to "on-demand" or "drain". To compare their delays and costs, see docs/reference/profiles.md',
+    'cluster.create.minCapacity is 0 to allow the cluster to pause, but the "continuous" profile polls it constantly. Set cluster.create.minCapacity to 0.5, or set profile to "on-demand" or "drain". To compare their delays and costs, see docs/guide/profiles.md',
   ],
   [
     'a minCapacity that is not a multiple of 0.5',

@@ -102,7 +102,7 @@ describe('OutboxRelay with a cluster in the same app', () => {
       '/shop/Outbox',
       'profile is "continuous", so polling prevents the cluster from pausing even though its minimum capacity is 0. ' +
         'Set the minimum capacity to 0.5, or set profile to "on-demand" or "drain". ' +
-        'To compare their delays and costs, see docs/reference/profiles.md [ack: aurora-outbox-relay:continuousKeepsClusterAwake]',
+        'To compare their delays and costs, see docs/guide/profiles.md [ack: aurora-outbox-relay:continuousKeepsClusterAwake]',
     )
   })
 

@@ -526,8 +526,8 @@ describe('the source prop', () => {
   })
 })
 
-describe('the examples in construct.md', () => {
-  const getExample = (heading: string) => blocksBelow('docs/reference/construct.md', heading, 'ts').join('\n')
+describe('the examples in constructs.md', () => {
+  const getExample = (heading: string) => blocksBelow('docs/reference/constructs.md', heading, 'ts').join('\n')
 
   it('subscribe to every type on a topic', async () => {
     const stack = otherStack()

@@ -24,7 +24,7 @@ const DESTINATIONS: Readonly<Record<string, Json>> = {
 }
 
 const PROCESS_SECTIONS = ['guide/run-as-a-process.md#2. Choose a destination', 'guide/nestjs.md#Embed the relay']
-const LOCAL_SECTION = 'guide/repair-a-consumer.md#Replay to one consumer'
+const LOCAL_SECTION = 'operate/replay.md#Replay to one consumer'
 
 function parseExamples(text: string): Json[] {
   // Blocks marked with an "example" comment are messages, which the publishers' tests check.
@@ -75,7 +75,7 @@ describe("the manual's JSON configuration examples", () => {
     expect(configs).toHaveLength(1)
   })
 
-  it('the example in repair-a-consumer.md is a valid configuration for outbox local', () => {
+  it('the example in replay.md is a valid configuration for outbox local', () => {
     const examples = parseExamples(sections.get(LOCAL_SECTION)!)
 
     const configs = examples.map((destinations) => readLocalConfig({ destinations } as Json))

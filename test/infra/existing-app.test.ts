@@ -78,7 +78,7 @@ it.each(['the same', 'another'])("the SQS guide's example connects a function in
   const consumerStack = location === 'another' ? new cdk.Stack(stack.node.root, 'billing', { env }) : stack
   const { cluster } = buildOutboxProps(stack, {})
 
-  const blocks = blocksBelow('docs/guide/sqs-and-sns.md', '# Publish to SQS and SNS', 'ts')
+  const blocks = blocksBelow('docs/guide/aws-destinations.md', '# Publish to SQS and SNS', 'ts')
   await addToStack(stack, blocks, { cluster, billingFunction: createFunction(consumerStack) })
 
   Template.fromStack(consumerStack).hasResourceProperties('AWS::Lambda::EventSourceMapping', {
@@ -95,7 +95,7 @@ it.each(['the same', 'another'])("the SQS guide's example connects a function in
 
 it('the consumer without SQL gets a table with the attributes that Powertools uses', async () => {
   const stack = otherStack()
-  const blocks = blocksBelow('docs/reference/consuming.md', '## Without a SQL database', 'ts')
+  const blocks = blocksBelow('docs/guide/other-consumers.md', '## Without a SQL database', 'ts')
 
   await addToStack(stack, blocks.slice(1), { receiptFunction: createFunction(stack) })
 

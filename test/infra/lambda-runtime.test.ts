@@ -7,7 +7,7 @@ import { blocksBelow } from '../support/commands/manual-steps.js'
 import { runExample } from '../support/manual/run-example.js'
 import { exampleStack, exampleTemplate, getResourcesByType, temporaryApp } from './synthesis.js'
 
-const PAGE = 'docs/reference/versions.md'
+const PAGE = 'docs/reference/support.md'
 
 function listRuntimes(template: Template) {
   const functions = Object.values(getResourcesByType(template, 'AWS::Lambda::Function'))

@@ -17,7 +17,7 @@ import {
 } from './synthesis.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
-const guide = readFileSync('docs/guide/paging.md', 'utf8')
+const guide = readFileSync('docs/operate/alarms.md', 'utf8')
 const billingTopic = 'arn:aws:sns:eu-central-1:111122223333:billing'
 const requireModule = createRequire(import.meta.url)
 
@@ -45,7 +45,7 @@ const stack = createStackFromGuide()
 const template = lintedTemplate(stack, 'paging')
 const topic = { Ref: Object.keys(getResourcesByType(template, 'AWS::SNS::Topic'))[0] }
 
-it('every alarm in the paging.md example notifies the topic on ALARM and OK, with a runbook link', () => {
+it('every alarm in the alarms.md example notifies the topic on ALARM and OK, with a runbook link', () => {
   const alarms = Object.values(getResourcesByType(template, 'AWS::CloudWatch::Alarm'))
 
   expect(alarms.length).toBeGreaterThan(5)
@@ -55,7 +55,7 @@ it('every alarm in the paging.md example notifies the topic on ALARM and OK, wit
   }
 })
 
-it('CloudWatch can publish to the encrypted alarm topic in the paging.md example', () => {
+it('CloudWatch can publish to the encrypted alarm topic in the alarms.md example', () => {
   const forCloudWatch = (type: string) =>
     policyStatements(template, type).filter((statement) =>
       JSON.stringify(statement).includes('cloudwatch.amazonaws.com'),
@@ -67,7 +67,7 @@ it('CloudWatch can publish to the encrypted alarm topic in the paging.md example
   expect(getWarningIds(stack)).toEqual([])
 })
 
-it('the PagerDuty subscription in paging.md uses the SNS envelope and keeps its URL out of the template', () => {
+it('the PagerDuty subscription in alarms.md uses the SNS envelope and keeps its URL out of the template', () => {
   template.hasResourceProperties('AWS::SNS::Subscription', {
     TopicArn: topic,
     Protocol: 'https',
@@ -76,13 +76,13 @@ it('the PagerDuty subscription in paging.md uses the SNS envelope and keeps its 
   })
 })
 
-it("the Slack channel in paging.md subscribes to two outboxes' alarm topics with a guardrail policy", () => {
+it("the Slack channel in alarms.md subscribes to two outboxes' alarm topics with a guardrail policy", () => {
   template.hasResourceProperties('AWS::Chatbot::SlackChannelConfiguration', {
     SnsTopicArns: [topic, billingTopic],
     GuardrailPolicies: [{ Ref: Match.stringLikeRegexp('^ReadAlarms') }],
   })
 })
 
-it('the stack has the output that docs/guide/paging.md refers to', () => {
+it('the stack has the output that docs/operate/alarms.md refers to', () => {
   expect(Object.keys(exampleTemplate().findOutputs('*'))).toContain(/output `(\w+)`/.exec(guide)![1])
 })

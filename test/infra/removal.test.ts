@@ -1,4 +1,4 @@
-// Follows docs/guide/remove.md on the tutorial's two stacks and compares the templates of consecutive deployments.
+// Follows docs/operate/remove.md on the tutorial's two stacks and compares the templates of consecutive deployments.
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { App, Stack } from 'aws-cdk-lib'
@@ -72,7 +72,7 @@ function getAppResources({ Resources }: StackTemplate): Readonly<Record<string, 
   return Object.fromEntries(entries.map(([id, { Properties }]) => [id, Properties]))
 }
 
-const guide = readFileSync('docs/guide/refactor-a-stack.md', 'utf8')
+const guide = readFileSync('docs/operate/refactor-a-stack.md', 'utf8')
 const [, exportStatement = ''] = /`(this\.exportValue\(outbox\..*?)`/.exec(guide) ?? []
 
 const useOwnTopic: readonly Edit[] = [

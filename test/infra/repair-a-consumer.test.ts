@@ -11,11 +11,7 @@ import { blocksBelow, fillInPlaceholders } from '../support/commands/manual-step
 import { findRoleStatements } from './network-support.js'
 import { otherStack, buildOutboxProps, getWarningIds } from './synthesis.js'
 
-const [inSameStack = '', inOtherStack = ''] = blocksBelow(
-  'docs/guide/repair-a-consumer.md',
-  '## Replay to one consumer',
-  'ts',
-)
+const [inSameStack = '', inOtherStack = ''] = blocksBelow('docs/operate/replay.md', '## Replay to one consumer', 'ts')
 const warehouseArn = 'arn:aws:sqs:eu-central-1:111122223333:warehouse.fifo'
 
 /** Creates an outbox with a consumer of its bus in the same stack, and a consumer of its FIFO topic in another. */
@@ -47,7 +43,7 @@ function createShopWithConsumers() {
   return { stack, outbox, stockQueue: addConsumer(stack, bus), picksQueue: addConsumer(warehouse, ordered) }
 }
 
-it("the replay destinations in repair-a-consumer.md let the relay send to each consumer's queue", () => {
+it("the replay destinations in replay.md let the relay send to each consumer's queue", () => {
   const { stack, outbox, stockQueue } = createShopWithConsumers()
   const steps = `(function () { ${inSameStack}; ${fillInPlaceholders(inOtherStack, { 'queue ARN': warehouseArn })} }).call(stack)`
   runInNewContext(steps, { stack, outbox, stockQueue, Queue })

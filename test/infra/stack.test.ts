@@ -313,7 +313,7 @@ describe('the alarm on backlog age', () => {
       AlarmActions: [{ Ref: Match.stringLikeRegexp('^OutboxAlarmTopic') }],
       OKActions: [{ Ref: Match.stringLikeRegexp('^OutboxAlarmTopic') }],
       AlarmDescription: Match.stringLikeRegexp(
-        `destination ${destination} .*First command: .*docs/reference/runbook\\.md`,
+        `destination ${destination} .*First command: .*docs/operate/runbook\\.md`,
       ),
     })
   })

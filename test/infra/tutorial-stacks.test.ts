@@ -21,7 +21,7 @@ const folder = path.resolve('examples/serverless/lib')
 const { ShopStack } = (await import(`${folder}/shop-stack.ts`)) as { ShopStack: StackClass }
 const { WarehouseStack } = (await import(`${folder}/warehouse-stack.ts`)) as { WarehouseStack: StackClass }
 
-const tutorial = readFileSync('docs/guide/serverless-tutorial.md', 'utf8')
+const tutorial = readFileSync('docs/start/tutorial.md', 'utf8')
 const readme = readFileSync('examples/serverless/README.md', 'utf8')
 
 const app = temporaryApp()

@@ -85,7 +85,7 @@ export function createVerifyCommand({ terminal, finish }: CommandContext): Comma
 
       if (checks.at(-1)?.status === 'failed') {
         terminal.err(
-          `outbox: schema "${schema}" or its roles may still exist. To remove them, see docs/guide/remove.md\n`,
+          `outbox: schema "${schema}" or its roles may still exist. To remove them, see docs/operate/remove.md\n`,
         )
       }
       if (!ok) {

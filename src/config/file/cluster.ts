@@ -39,7 +39,7 @@ const createdCluster = z.strictObject({
   engine: property(z.enum(clusterEngines), 'The database engine. It cannot be changed later', clusterDefaults.engine),
   engineVersion: property(
     z.string(),
-    'The engine version. Increasing it [upgrades the cluster](aws-resources.md#upgrade-the-cluster)',
+    'The engine version. Increasing it [upgrades the cluster](constructs.md#upgrade-the-cluster)',
     clusterEngines.map((engine) => defaultVersions[engine]).join(' or '),
     'a version that supports the Data API and auto-pause, such as 17.7 or 8.0.mysql_aurora.3.10.6',
   ),
@@ -84,8 +84,12 @@ export const clusterSchema = z.strictObject({
     'An existing cluster with the Data API enabled',
     'required without `create` or `endpoint`',
   ),
-  endpoint: property(endpointSchema, 'The address of an existing database, for [a direct connection](vpc.md)', 'none'),
-  proxy: property(proxySchema, 'An existing [RDS Proxy](vpc.md#rds-proxy) in front of that database', 'none'),
+  endpoint: property(
+    endpointSchema,
+    'The address of an existing database, for [a direct connection](../guide/vpc.md)',
+    'none',
+  ),
+  proxy: property(proxySchema, 'An existing [RDS Proxy](../guide/vpc.md#rds-proxy) in front of that database', 'none'),
   secretArn: property(
     arn(
       /^arn:[^:]+:secretsmanager:[^:]+:\d{12}:secret:.+-[A-Za-z0-9]{6}$/,

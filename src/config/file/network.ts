@@ -13,7 +13,7 @@ export const networkSchema = z.strictObject({
   vpcId: property(vpcId, 'An existing VPC', 'required'),
   subnetIds: property(
     z.array(subnetId).min(1, 'must contain at least 1 subnet').max(16, 'must contain at most 16 subnets'),
-    'Private subnets, with NAT or [VPC endpoints](vpc.md#subnets-without-nat)',
+    'Private subnets, with NAT or [VPC endpoints](../guide/vpc.md#subnets-without-nat)',
     'required',
   ),
   securityGroupIds: property(

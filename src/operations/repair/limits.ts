@@ -8,7 +8,7 @@ import type { ActionFilter } from '../../store/shared/engine-port.js'
 import { formatTime } from '../format/consumer-text.js'
 import { atLeast, pluralize, quoteUnlessPlain } from '../format/text.js'
 
-const EARLY_EVENTS_LINK = '(docs/reference/runbook.md#early-events)'
+const EARLY_EVENTS_LINK = '(docs/operate/runbook.md#early-events)'
 
 /** Human-readable text. The fields are set only for a replay with `missedBy`. */
 export interface RepairLimits {
@@ -60,7 +60,7 @@ function describeCoverage(consumer: DeclaredConsumer): string {
   return (
     `this replay covers only the declared types of ${JSON.stringify(consumer.name)}: ${groups.join('; ')}. ` +
     'The alarm clears even if other types or earlier events are still missing. The replay repeats any work that the consumer did ' +
-    'under another inbox name or event ID (docs/reference/runbook.md#limits-of-the-repair)'
+    'under another inbox name or event ID (docs/operate/runbook.md#limits-of-the-repair)'
   )
 }
 

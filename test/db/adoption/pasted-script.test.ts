@@ -1,4 +1,4 @@
-// Follows the adoption steps under "Repair a pasted script" in migrations.md.
+// Follows the adoption steps under "Repair a pasted script" in schema.md.
 import { expect, it } from 'vitest'
 import { startAdoptionRig } from '../../support/database/adoption-rig.js'
 

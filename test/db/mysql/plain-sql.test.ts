@@ -6,7 +6,7 @@ import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { installOnMysql } from '../../support/database/mysql-connection.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 
-// Tests the plain SQL behavior described in docs/guide and docs/reference/writing.md, using the outbox_writer role.
+// Tests the plain SQL behavior described in docs/guide and docs/reference/writer.md, using the outbox_writer role.
 const schema = `plain_${randomUUID().slice(0, 8)}`
 const api = await startMysqlDataApi([schema])
 const outbox = api.databaseAs()

@@ -1,4 +1,4 @@
-// Unlike the local Data API, Aurora's probably prepares every statement (docs/reference/verified.md). Each test runs
+// Unlike the local Data API, Aurora's probably prepares every statement (docs/reference/support.md). Each test runs
 // one component on a local stack and then asks MySQL to prepare the statements it sent.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'

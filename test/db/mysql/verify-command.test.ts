@@ -35,7 +35,7 @@ it(
   },
 )
 
-it("the query in docs/reference/verified.md returns the MySQL server's uptime", async () => {
-  const [sql = ''] = /^SELECT .* AS uptime .*$/m.exec(readFileSync('docs/reference/verified.md', 'utf8')) ?? []
+it("the query in docs/guide/account-check.md returns the MySQL server's uptime", async () => {
+  const [sql = ''] = /^SELECT .* AS uptime .*$/m.exec(readFileSync('docs/guide/account-check.md', 'utf8')) ?? []
   expect(await api.query(sql)).toEqual([{ uptime: expect.stringMatching(/^\d+$/) as string }])
 })

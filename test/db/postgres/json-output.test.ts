@@ -13,7 +13,7 @@ import { freshDatabase } from '../../support/database/postgres.js'
 import { delivered, failed, queueRig, retryAfter } from '../../support/database/queue-rig.js'
 
 const HOUR_MS = 3_600_000
-const page = await readFile(new URL('../../../docs/reference/json-output.md', import.meta.url), 'utf8')
+const page = await readFile(new URL('../../../docs/reference/cli.md', import.meta.url), 'utf8')
 const url = (await freshDatabase('json_output')).url()
 const rig = queueRig(url)
 const folder = createSuiteFolder()

@@ -149,7 +149,7 @@ test.for([
   "the runbook's query for blocking sessions finds the session holding a $lock lock",
   async ({ holds, waits, commands }) => {
     const heading = '### A database lock blocks the outbox'
-    const [postgres = '', mysql = ''] = blocksBelow('docs/reference/runbook.md', heading, 'sql')
+    const [postgres = '', mysql = ''] = blocksBelow('docs/operate/runbook.md', heading, 'sql')
 
     const [holder, waiter] = [await rig.openSession(), await rig.openSession()]
     await holder.query('BEGIN')

@@ -7,7 +7,7 @@ const rig = await startQueueRig('removal')
 test('the SQL in the removal guide drops the schema and its roles but keeps the shared outbox_writer role', async () => {
   await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
   const isMysql = rig.engine === 'mysql'
-  const blocks = readCodeBlocks('docs/guide/remove.md', 'sql')
+  const blocks = readCodeBlocks('docs/operate/remove.md', 'sql')
   const [row] = isMysql ? [] : await rig.query<{ name: string }>('SELECT current_database() AS name')
   const scope = row === undefined ? 'outbox' : `${row.name}.outbox`
   const countRoles = async (pattern: string): Promise<number> => {

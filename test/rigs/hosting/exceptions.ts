@@ -1,4 +1,4 @@
-// The problems that we expect. A limit of the constructs must also be in docs/reference/construct.md.
+// The problems that we expect. A limit of the constructs must also be in docs/reference/constructs.md.
 import { type Combination, formatCombination } from './combinations.js'
 
 interface Exception {

@@ -1,8 +1,8 @@
-// The tested library versions and their expected behavior. Keep in sync with docs/reference/versions.md.
+// The tested library versions and their expected behavior. Keep in sync with docs/reference/support.md.
 import { readFileSync } from 'node:fs'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 
-const PAGE = 'docs/reference/versions.md'
+const PAGE = 'docs/reference/support.md'
 
 export interface Library {
   /** The first cell of its row in the table, without backticks. */

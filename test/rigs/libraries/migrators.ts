@@ -1,4 +1,4 @@
-// Applies the printed PostgreSQL scripts using the libraries' own migrators, as docs/reference/migrations.md describes.
+// Applies the printed PostgreSQL scripts using the libraries' own migrators, as docs/operate/schema.md describes.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'

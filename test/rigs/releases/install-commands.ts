@@ -12,7 +12,7 @@ import { readCodeBlocks } from '../../support/manual/code-blocks.js'
 import { buildShellVariables, createProject } from './fresh-project.js'
 
 interface PackageManager {
-  /** The row's name in the table in get-started.md. */
+  /** The row's name in the table in install.md. */
   readonly name: string
   /** The npm packages that provide the package manager and its version of Node.js. */
   readonly packages: string
@@ -94,18 +94,19 @@ const EARLIER_VERSION = '0.0.1'
 const getTarballName = (version: string): string => `${manifest.name}-${version}.tgz`
 const getToolsFolder = ({ name }: PackageManager): string => path.join(directory, `tools-${name.replace(' ', '-')}`)
 
-const gettingStarted = await readFile(path.join(root, 'docs/guide/get-started.md'), 'utf8')
+const gettingStarted = await readFile(path.join(root, 'docs/start/install.md'), 'utf8')
 const tableRows = [...gettingStarted.matchAll(/^\| (.+) \| `(.+\.tgz)` \|$/gm)]
 const commandsByManager = new Map(tableRows.map(([, name, command]) => [name, command]))
 
 function getInstallCommand({ name }: PackageManager): string {
   const command = commandsByManager.get(name)
-  assert(command, `get-started.md has no command for ${name}`)
+  assert(command, `install.md has no command for ${name}`)
   return command
 }
 
-function readTarballCommand(page: string): string {
-  const command = readCodeBlocks(path.join(root, page), 'sh').find((code) => code.includes('<version>.tgz'))
+function readTarballCommand(page: string, prefix = ''): string {
+  const blocks = readCodeBlocks(path.join(root, page), 'sh')
+  const command = blocks.find((code) => code.startsWith(prefix) && code.includes('<version>.tgz'))
   assert(command, `${page} has no command that installs the tarball`)
   return command
 }
@@ -197,9 +198,9 @@ function buildConflictStep(conflict: string, dependencies: object): Step {
       await runInApp(app, 'npm install')
       const originalVersions = await listLockedVersions(app)
 
-      const fix = readTarballCommand('docs/reference/errors.md')
+      const fix = readTarballCommand('docs/start/install.md', 'npx npm@')
       const installation = { command: getInstallCommand(NPM_10), version: EARLIER_VERSION }
-      const upgrade = { command: readTarballCommand('docs/reference/upgrade.md'), version: manifest.version }
+      const upgrade = { command: readTarballCommand('docs/operate/upgrade.md'), version: manifest.version }
       for (const { command, version } of [installation, upgrade]) {
         // The conflict depends on Drizzle's latest release. If it disappears, update the manual.
         await assert.rejects(installVersion(app, `${command.trim()} 2> npm.log`, version))

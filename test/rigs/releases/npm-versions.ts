@@ -28,9 +28,9 @@ function runShell(cwd: string, script: string, toolchain?: Toolchain): Promise<s
 }
 
 async function installFromGit(): Promise<string> {
-  const page = await readFile(path.join(root, 'docs/reference/versions.md'), 'utf8')
+  const page = await readFile(path.join(root, 'docs/start/install.md'), 'utf8')
   const block = findCodeBlocks(page, 'sh').find((code) => code.includes('git+<'))
-  assert(block, 'versions.md has no commands that install from git')
+  assert(block, 'install.md has no commands that install from git')
   return block
     .replace(/<URL[^>]*>/, pathToFileURL(root).href)
     .replace('<commit>', await runShell(root, 'git rev-parse HEAD'))

@@ -1,21 +1,22 @@
 // Puts the manual's TypeScript into a project with the compiler options of `cdk init`.
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import ts from 'typescript'
 import { parseCodeBlocks } from './code-blocks.js'
 
 const TEMPLATE = 'node_modules/aws-cdk/lib/init-templates/app/typescript/tsconfig.json'
 const OTHER_PAGES = [
-  'docs/guide/other-libraries.md',
-  'docs/guide/replace-a-dual-write.md',
-  'docs/guide/replace-a-putevents-call.md',
+  'docs/operate/cli-tasks.md',
+  'docs/guide/aws-destinations.md',
+  'docs/guide/database-libraries.md',
+  'docs/guide/replace-a-publish-call.md',
 ]
 const DRIVERS = ['data-api', 'drizzle', 'kysely', 'mysql2', 'pg', 'prisma', 'sql']
 
-/** Returns the README, the pages under "Start here" and the other pages with complete TypeScript examples. */
+/** Returns the README, the pages in docs/start and the other pages with complete TypeScript examples. */
 export function compiledPages(): readonly string[] {
-  const firstPages = [...readFileSync('docs/README.md', 'utf8').matchAll(/^\d+\. \[.*?\]\((.*?)\)/gm)]
-  return ['README.md', ...firstPages.map(([, page]) => `docs/${page}`), ...OTHER_PAGES]
+  const firstPages = readdirSync('docs/start').map((page) => `docs/start/${page}`)
+  return ['README.md', ...firstPages, ...OTHER_PAGES]
 }
 
 /** Writes a module for each block, named after its page and line, and returns how many there are. */

@@ -5,7 +5,7 @@ import { parseSectionCommands, readSections } from './manual.js'
 import { nothing, without } from './row.js'
 import type { Shop, ShopEvent } from './shop.js'
 
-export const GUIDE = 'guide/change-destinations.md'
+export const GUIDE = 'operate/change-destinations.md'
 export const MOVE_SECTION = `${GUIDE}#Move an event type to another consumer`
 export const CONNECTION_SECTION = `${GUIDE}#Change how a consumer is connected`
 

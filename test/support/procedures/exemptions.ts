@@ -12,54 +12,54 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
       'outbox adopt --table outbox --map event_type=type --map destination=aggregatetype  --map aggregate_type=aggregatetype --map aggregate_id=aggregateid --map ordering_key=aggregateid',
     ],
   },
-  'reference/runbook.md#Replication slot lag': {
+  'operate/runbook.md#Replication slot lag': {
     reason: 'It only pauses a Debezium destination.',
     commands: ['outbox pause --destination <name> --reason "..."'],
   },
 
-  'guide/move-from-another-outbox.md#Adopt your table': {
+  'guide/adopt-a-table.md#Adopt your table': {
     test: 'test/db/adoption/command.test.ts',
     commands: [
       'outbox adopt --table outbox --map event_type=type --map ordering_key=aggregate_id  --pending "sent_at IS NULL" --mark "sent_at = now()" --dry-run',
     ],
   },
-  'guide/move-from-another-outbox.md#Roll back or finish the migration': {
+  'guide/adopt-a-table.md#Roll back or finish the migration': {
     test: 'test/db/adoption/command.test.ts',
     commands: ['outbox adopt --table outbox --undo'],
   },
-  'reference/adoption.md#A table that other workers share': {
+  'guide/adopt-a-table.md#A table that other workers share': {
     test: 'test/db/adoption/where.test.ts',
     commands: [
       'outbox adopt --table event_publication --map payload=serialized_event  --where "listener_id = \'broker\'" --pending "completion_date IS NULL" --mark "completion_date = now()"',
     ],
   },
-  'reference/migrations.md#An adoption script': {
+  'operate/schema.md#An adoption script': {
     test: 'test/db/adoption/pasted-script.test.ts',
     commands: ['outbox adopt --undo --table <name>'],
   },
-  'reference/runbook.md#Refused rows': {
+  'operate/runbook.md#Refused rows': {
     test: 'test/db/queue/refused-rows.test.ts',
     commands: [
       'outbox refused send --column payload --unquote --dry-run',
       'outbox refused discard --row <number> --reason "..."',
     ],
   },
-  'reference/runbook.md#Lost events': {
+  'operate/runbook.md#Lost events': {
     test: 'test/db/queue/lost-events.test.ts',
     commands: ['outbox doctor --repair --reason "..."'],
   },
-  'reference/runbook.md#Dead letters': {
+  'operate/runbook.md#Dead letters': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: [
       'aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>"',
       'aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>" --destination-arn "<queue ARN>"',
     ],
   },
-  'reference/runbook.md#A message can never succeed': {
+  'operate/runbook.md#A message can never succeed': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: ['aws sqs delete-message --queue-url "<dead-letter queue URL>" --receipt-handle "<receipt handle>"'],
   },
-  'guide/replace-a-putevents-call.md#Recover failed events': {
+  'guide/replace-a-publish-call.md#Recover failed events': {
     reason:
       "It deletes only the message that the function has just handled. The local stack can't invoke that function.",
     commands: [

@@ -16,7 +16,7 @@ const ACTION = /\boutbox (retry|send|redrive|reroute|release|discard|acknowledge
 const OTHER_CHANGE =
   /\boutbox (refused (send|discard)|doctor --repair)|\baws sqs (purge-queue|delete-message|start-message-move)/
 
-/** Returns the text of every section of the users' pages, by names such as `reference/runbook.md#Failed events`. */
+/** Returns the text of every section of the users' pages, by names such as `operate/runbook.md#Failed events`. */
 export function readSections(): ReadonlyMap<string, string> {
   const files = readdirSync('docs', { recursive: true, encoding: 'utf8' })
   const pages = files.filter((file) => /^(start|guide|operate|reference)\/.*\.md$/.test(file))

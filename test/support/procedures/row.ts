@@ -5,7 +5,7 @@ import type { Shop, ShopEvent } from './shop.js'
 export interface Row {
   readonly title: string
   /**
-   * A page under `docs/` and a heading, such as `reference/runbook.md#Failed events`. Multiple sections run in order.
+   * A page under `docs/` and a heading, such as `operate/runbook.md#Failed events`. Multiple sections run in order.
    */
   readonly section: string | readonly string[]
   /** Chooses the commands to run, if the section offers alternatives. */

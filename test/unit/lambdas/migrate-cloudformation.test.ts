@@ -66,7 +66,7 @@ it("a Create request runs the migration and responds in CloudFormation's format"
 })
 
 it.each([
-  ['Create', "a rollback deletes this function's log; see docs/reference/deploy.md#read-the-migration-log"],
+  ['Create', "a rollback deletes this function's log; see docs/operate/failed-deployments.md#read-the-migration-log"],
   ['Update', 'log group orders-migrate, stream stream-1'],
 ])('a failed %s request fails the invocation and names its log only if a rollback keeps it', async (type, log) => {
   const failingHandler = createFailingHandler('the outbox is served by "billing"')

@@ -30,7 +30,7 @@ describe('maskIdentifiers', () => {
     '9007199254740993, 1798964617000 and 11112222333',
     '0.111122223333 s, 111122223333.5 ms and 2027-01-03T08:23:37.000Z',
     'DROP SCHEMA outbox_verify_111122223333abcd; DROP SCHEMA outbox_verify_abcd111122223333',
-    'see docs/guide/remove.md#3-drop-the-schema-and-its-roles',
+    'see docs/operate/remove.md#3-drop-the-schema-and-its-roles',
     'see https://docs.aws.amazon.com/lambda/latest/dg/welcome.html',
     'the URL must start with postgres:// or mysql://',
     'AWS::EC2::VPC, AWS::RDS::DBCluster and Custom::OutboxMigration',

@@ -89,7 +89,7 @@ async function simulate({ maxAttempts, visibilitySeconds, isFifo, plan }: Scenar
   return { ...result, leftAtMs: visibleAtMs }
 }
 
-/** Returns how much earlier the retries may end, as documented in docs/reference/consuming.md. */
+/** Returns how much earlier the retries may end, as documented in docs/reference/inbox.md. */
 function computeAllowedLossMs({ maxAttempts, visibilitySeconds, isFifo, plan }: Scenario): number {
   const step = plan[maxAttempts - 2]
   const canMakeUpTime =

@@ -54,7 +54,7 @@ describe('the schema check of an incompatible outbox', () => {
       "another installation's outbox",
       { ...meta, installation: 'billing' },
       'the outbox in schema "public" is served by installation "billing", so "orders" must not deliver from it. ' +
-        'If this database is a copy, follow docs/reference/restore.md, which first discards its pending events. ' +
+        'If this database is a copy, follow docs/operate/restore.md, which first discards its pending events. ' +
         'To undo a takeover, deploy "orders" with takeOverFrom set to "billing"',
     ],
   ])('rejects %s with one line of advice', (_, storedMeta, line) => {

@@ -1,4 +1,4 @@
-// Moves a busy outbox to a new PostgreSQL server, following "Move or fail over" in docs/reference/restore.md.
+// Moves a busy outbox to a new PostgreSQL server, following "Move or fail over" in docs/operate/restore.md.
 import { execFile } from 'node:child_process'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'

@@ -18,8 +18,8 @@ async function failAnInvoice(shop: Shop) {
   }
 }
 
-const failedEvents = 'reference/runbook.md#Failed events'
-const retryOrDiscard = 'guide/operate.md#Retry or discard a failed event'
+const failedEvents = 'operate/runbook.md#Failed events'
+const retryOrDiscard = 'operate/cli-tasks.md#Retry or discard a failed event'
 
 const HOUR_MS = 3_600_000
 
@@ -43,7 +43,7 @@ async function writeWhileClockIsAhead(shop: Shop) {
 export const actionRows: readonly Row[] = [
   {
     title: 'the database clock ran ahead and was corrected',
-    section: 'reference/runbook.md#The database clock ran ahead',
+    section: 'operate/incidents.md#The database clock ran ahead',
     async cause(shop) {
       await writeWhileClockIsAhead(shop)
       // Check before the scheduled events become due, which would also release the blocked keys.
@@ -60,7 +60,7 @@ export const actionRows: readonly Row[] = [
   },
   {
     title: 'a service that wrote the wrong events is rolled back',
-    section: 'reference/runbook.md#These events must not go out',
+    section: 'operate/incidents.md#These events must not go out',
     async cause(shop) {
       // Stop the relay until the pause so that any wrong event that arrives is the procedure's fault.
       shop.isRelayRunning = false
@@ -159,7 +159,7 @@ export const actionRows: readonly Row[] = [
   },
   {
     title: 'a healthy event is suspected of crashing relays after a database outage',
-    section: 'reference/runbook.md#Suspected events',
+    section: 'operate/runbook.md#Suspected events',
     async cause(shop) {
       const { query, dialect } = shop.database
       const [suspect] = await shop.write({ type: 'InvoiceRequested', key: 'order-1', destination: 'billing' })
@@ -205,7 +205,7 @@ export const actionRows: readonly Row[] = [
   },
   {
     title: 'one of two unrouted event types is discarded',
-    section: 'reference/runbook.md#Unrouted age',
+    section: 'operate/runbook.md#Unrouted age',
     async cause(shop) {
       await shop.writeBacklog({ type: 'DebugNoted' })
       await shop.write({ type: 'CouponIssued' })

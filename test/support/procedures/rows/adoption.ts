@@ -56,7 +56,7 @@ const optionsAfterUndo = (options: string, { text }: Reader) =>
 
 const renamedTable = (kind: string, options: string): Row => ({
   title: `a table adopted ${kind} is renamed`,
-  section: 'reference/adoption.md#The table was dropped or renamed',
+  section: 'guide/adopt-a-table.md#The table was dropped or renamed',
   async cause(shop) {
     const table = await adoptTable(shop, options)
     await shop.database.query('ALTER TABLE messages RENAME TO order_messages')
@@ -71,8 +71,8 @@ const renamedTable = (kind: string, options: string): Row => ({
   },
 })
 
-const missingTrigger = 'reference/adoption.md#The trigger is missing or disabled'
-const changedColumns = 'reference/adoption.md#The columns have changed'
+const missingTrigger = 'guide/adopt-a-table.md#The trigger is missing or disabled'
+const changedColumns = 'guide/adopt-a-table.md#The columns have changed'
 const ALL_CONSUMERS = ['shipping', 'billing', 'orders', 'mail', 'archive']
 
 async function renameAColumn(shop: Shop) {
@@ -168,7 +168,7 @@ export const adoptionRows: readonly Row[] = [
   },
   {
     title: 'rows that were already sent are reloaded into an adopted table',
-    section: 'reference/adoption.md#Rows are loaded into the table again',
+    section: 'guide/adopt-a-table.md#Rows are loaded into the table again',
     async cause(shop) {
       const table = await adoptTable(shop, PENDING)
       return {

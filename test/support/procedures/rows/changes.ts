@@ -31,7 +31,7 @@ export const changeRows: readonly Row[] = [
           [/Deploy the outbox/, deployOutbox],
           [/Deploy the consumer and/, () => (shop.consumer('accounting').isRunning = true)],
           DECLARATION_STEP,
-          // The rows for repair-a-consumer.md cover earlier events.
+          // The rows for replay.md cover earlier events.
           [/pause that topic/, nothing],
           [/replay them/, nothing],
         ],
@@ -60,7 +60,7 @@ export const changeRows: readonly Row[] = [
   },
   {
     title: 'a route is added for events that are already waiting',
-    section: 'reference/runbook.md#An event type has no route',
+    section: 'operate/runbook.md#An event type has no route',
     async cause(shop) {
       await addSubscriber(shop, 'warehouse', 'ordered', IDLE)
       shop.traffic = [...shop.traffic, { type: 'ParcelSent', key: 'parcel-1' }]

@@ -5,7 +5,7 @@ import { nothing, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 import { findCodeBlocks } from '../../manual/code-blocks.js'
 
-const page = 'guide/repair-a-consumer.md'
+const page = 'operate/replay.md'
 const LONG_AGO = '2020-01-01'
 
 const addDestination = (shop: Shop, name: string) => () => shop.deploy({ [name]: shop.targets.destinationOf(name) })
@@ -89,7 +89,7 @@ export const consumerRows: readonly Row[] = [
   },
   {
     title: "a bus has dropped one subscriber's events",
-    section: 'reference/runbook.md#Dropped events',
+    section: 'operate/runbook.md#Dropped events',
     async cause(shop) {
       const start = await shop.now()
       await shop.targets.disableRule('stock', 'bus')
@@ -100,7 +100,7 @@ export const consumerRows: readonly Row[] = [
   },
   {
     title: "a topic has dropped a FIFO consumer's events",
-    section: 'reference/runbook.md#Dropped events',
+    section: 'operate/runbook.md#Dropped events',
     async cause(shop) {
       const start = await shop.now()
       const mail = shop.consumer('mail')

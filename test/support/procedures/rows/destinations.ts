@@ -5,12 +5,12 @@ import { nothing, replacing, type Row } from '../row.js'
 export const destinationRows: readonly Row[] = [
   {
     title: 'a destination is paused for maintenance',
-    section: 'guide/operate.md#Pause a destination',
+    section: 'operate/cli-tasks.md#Pause a destination',
     cause: () => ({ values: { '<name>': 'orders' } }),
   },
   {
     title: 'a failing destination recovers while one of its two routes is being moved',
-    section: 'reference/cli.md#Reroute',
+    section: 'operate/change-destinations.md#Reroute',
     async cause(shop) {
       shop.targets.answers['billing'] = () => 503
       const [first] = await shop.writeBacklog({ type: 'InvoiceRequested', destination: 'billing' })
@@ -35,7 +35,7 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: 'a route changes while an open transaction still sees the old route',
-    section: 'reference/cli.md#Reroute',
+    section: 'operate/change-destinations.md#Reroute',
     cause(shop) {
       let sent = new Set<number>()
       const changeRoute = async () => {
@@ -59,7 +59,7 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: "a service has misspelled a destination's name",
-    section: 'reference/runbook.md#A destination is not configured',
+    section: 'operate/runbook.md#A destination is not configured',
     async cause(shop) {
       await shop.writeBacklog({ type: 'OrderPlaced', destination: 'ordres' })
       return {
@@ -71,7 +71,7 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: 'the correct destination is paused before a misspelling is fixed',
-    section: 'reference/runbook.md#A destination is not configured',
+    section: 'operate/runbook.md#A destination is not configured',
     async cause(shop) {
       await shop.write({ type: 'OrderPlaced', key: 'misspelled', destination: 'ordres' })
       const fixService = () => shop.write({ type: 'OrderPaid', key: 'misspelled', destination: 'orders' })
@@ -89,7 +89,7 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: 'a consumer is removed',
-    section: 'guide/change-destinations.md#Remove a consumer',
+    section: 'operate/change-destinations.md#Remove a consumer',
     cause: (shop) => ({
       prose: [
         DECLARATION_STEP,
@@ -149,7 +149,7 @@ export const destinationRows: readonly Row[] = [
   {
     title: 'the outbox is removed while a consumer still has a backlog',
     section: ['1. Stop writing and wait for the backlog', '2. Stop the relay', '3. Drop the schema and its roles'].map(
-      (heading) => `guide/remove.md#${heading}`,
+      (heading) => `operate/remove.md#${heading}`,
     ),
     // test/db/queue/removal.test.ts runs the SQL of each engine.
     only: /^outbox/,

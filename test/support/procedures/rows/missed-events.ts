@@ -6,7 +6,7 @@ import { parseSectionCommands, readSections } from '../manual.js'
 import { nothing, type Reader, type Row, without } from '../row.js'
 import type { Shop } from '../shop.js'
 
-const runbook = 'reference/runbook.md'
+const runbook = 'operate/runbook.md'
 
 async function readMissedCheck(shop: Shop): Promise<Check> {
   const { checks } = JSON.parse(await shop.run('outbox status --json')) as { checks: Check[] }
@@ -138,7 +138,7 @@ export const missedEventsRows: readonly Row[] = [
   },
   {
     title: 'events look missed because a release renamed an inbox',
-    section: 'guide/repair-a-consumer.md#Rename a consumer',
+    section: 'operate/replay.md#Rename a consumer',
     async cause(shop) {
       await declareConsumer(shop, 'stock')
       const stock = shop.consumer('stock')

@@ -4,7 +4,6 @@ import {
   addSubscriber,
   buildCopySql,
   deploySubscriber,
-  GUIDE,
   IDLE,
   limitToTypes,
   splitBetweenConsumers,
@@ -24,7 +23,7 @@ interface Mistake extends Pick<Incident, 'intended' | 'reorderedAt'> {
 function buildRepairRow(title: string, makeMistake: (shop: Shop) => Promise<Mistake>): Row {
   return {
     title: `a mistake is repaired after ${title}`,
-    section: `${GUIDE}#Repair a mistake`,
+    section: 'operate/replay.md#Repair a mistake',
     async cause(shop) {
       const date = await shop.now()
       const { consumer, destination, correct, copyRecords = nothing, ...expectations } = await makeMistake(shop)

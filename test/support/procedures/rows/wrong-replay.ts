@@ -4,7 +4,7 @@ import { fillInPlaceholders } from '../../commands/manual-steps.js'
 import { type Incident, nothing, type Reader, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 
-const section = 'reference/runbook.md#Stop a replay'
+const section = 'operate/incidents.md#Stop a replay'
 const payment = { type: 'PaymentReceived', destination: 'billing', key: 'order-1' }
 
 /**
