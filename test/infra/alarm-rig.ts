@@ -139,7 +139,7 @@ export class AlarmRig {
   /** Simulates consecutive relays that crash while holding the only event for the `queue` destination. */
   async crashRelays(count: number): Promise<void> {
     for (let crashes = 0; crashes < count; crashes++) {
-      await this.database.query(`SELECT outbox.claim(gen_random_uuid(), 'gone', '["queue"]', 9, 1, 700000, 0, 0)`)
+      await this.database.query(`SELECT outbox.claim(gen_random_uuid(), 'gone', '{"queue": {}}', 9, 1, 700000, 0, 0)`)
       // A second claim would also expire the lease, but it would immediately claim the event again.
       await this.database.query(`SELECT outbox.expire_leases('queue')`)
       await this.pass(3600)

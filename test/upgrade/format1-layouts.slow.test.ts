@@ -194,7 +194,7 @@ test('upgrading a legacy outbox merges its events with those of an active 0.1.0 
     concurrentEvents.push(`new-${concurrentEvents.length}-${step}`)
     await rig.write(concurrentEvents.at(-1)!, 'z', 'outbox.events')
     if (step === 'stop-relays') {
-      await rig.query('SELECT outbox.cleanup(7 * 86400, 100)')
+      await rig.query('SELECT outbox.cleanup_batch(7 * 86400, 100, NULL)')
     }
     if (step === 'switch') {
       delivered.push(...(await rig.deliver()))

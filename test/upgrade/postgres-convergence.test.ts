@@ -26,9 +26,10 @@ test('the migrator keeps a view column and a function overload added by a future
     {
       'functions/status.sql': (text) =>
         text.replace(/(VIEW status AS)([^]*);/, '$1 SELECT s.*, 1 AS later FROM ($2\n) s;'),
-      'functions/doctor.sql': (text) => text + text.replace('doctor()', 'doctor(p_later integer)'),
+      'functions/table_health.sql': (text) =>
+        text + text.slice(0, text.indexOf('GRANT')).replace('table_health()', 'table_health(p_later integer)'),
     },
-    { 'functions/doctor.sql': [{ kind: 'routine', name: 'doctor' }] },
+    { 'functions/table_health.sql': [{ kind: 'routine', name: 'table_health' }] },
   )
 
   await migrate(database, { ...context(schema), definition })
@@ -36,7 +37,7 @@ test('the migrator keeps a view column and a function overload added by a future
 
   const operator = await memberOf('outbox_operator')
   await write(schema)
-  const sql = `SELECT s.later FROM ${schema}.status s, ${schema}.doctor() a, ${schema}.doctor(1) b`
+  const sql = `SELECT s.later FROM ${schema}.status s, ${schema}.table_health() a, ${schema}.table_health(1) b`
   expect(await query(sql, operator)).toEqual([{ later: 1 }])
 })
 

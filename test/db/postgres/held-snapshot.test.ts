@@ -19,7 +19,7 @@ test('during a long-running transaction, a claim that spans fewer keys reads few
     await add(relay, pending, keys)
     return countPagesRead(
       relay,
-      `SELECT * FROM outbox.claim(gen_random_uuid(), 'r', '["q"]', 0, 200, 700000, 15000, 0)`,
+      `SELECT * FROM outbox.claim(gen_random_uuid(), 'r', '{"q": {}}', 0, 200, 700000, 15000, 0)`,
     )
   }
 
@@ -40,7 +40,7 @@ test("during a long-running transaction, a claim doesn't rescan the dead rows fo
     await add(relay, 200)
     const pages = await countPagesRead(
       relay,
-      `SELECT * FROM outbox.claim(gen_random_uuid(), 'r', '["q"]', 9, 200, 700000, 30000, 0)`,
+      `SELECT * FROM outbox.claim(gen_random_uuid(), 'r', '{"q": {}}', 9, 200, 700000, 30000, 0)`,
     )
     await relay.query('DELETE FROM outbox.queue')
     return pages

@@ -45,7 +45,7 @@ describeOutboxStore('PostgreSQL through the Data API', { store, write, empty, le
 
 describeInstalledStore({
   schema,
-  minRelayVersion: '0.1.0',
+  minRelayVersion: '0.5.0',
   users: { master: database, relay, writer },
   missingSchemaUser: relay,
   write,

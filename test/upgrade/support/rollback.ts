@@ -11,7 +11,7 @@ import type { ConvergenceRig } from './convergence-rig.js'
 import { loadRelease, type Release } from './released.js'
 import { latestRelease, schemaVersions } from './releases.js'
 
-/** Tests that the previous release's CLI accepts this release's schema, and that neither release waits for writers. */
+/** Tests that the previous release's CLI accepts this release's schema, without waiting for writers. */
 export function testRollback(rig: ConvergenceRig): void {
   const { engine, database, dataApi, context, converge } = rig
 
@@ -50,22 +50,20 @@ export function testRollback(rig: ConvergenceRig): void {
   }
 
   describe('while a write transaction is open, the previous release', () => {
-    // This holds until a release changes a table, trigger or view that writers use.
     test.each([
       ['the migrator', (schema: string) => converge(schema)],
       [
         'a printed script',
         (schema: string) => rig.runScript(schemaSql({ schema, engine, from: schemaVersions[latestRelease] })),
       ],
-    ])('can be upgraded with %s and then redeployed', async (_, upgrade) => {
+    ])('can be redeployed after an upgrade with %s', async (_, upgrade) => {
       const release = await loadRelease(latestRelease)
       const schema = rig.newSchema()
       await release.migrate(database, context(schema))
       await release.migrateInbox(database, context(schema))
-      await openWriteTransaction(schema)
-
       await upgrade(schema)
       expect((await migrateInbox(database, context(schema))).applied).toEqual([])
+      await openWriteTransaction(schema)
 
       expect(await rollBackAndVerify(release, schema)).toEqual([])
     })
