@@ -7,6 +7,7 @@ import {
   files,
   find,
   getLineNumber,
+  listAnchors,
   readProse,
   read,
   requireTexts,
@@ -27,22 +28,6 @@ const packagePatterns = ['README.md', 'LICENSE', 'package.json', ...manifest.fil
 const packageFiles = files.filter((file) => packagePatterns.some((pattern) => pattern.test(file)))
 const isInPackage = (name: string): boolean =>
   packageFiles.some((file) => file === name || file.startsWith(path.join(name, '/')))
-
-/** Derives the anchors from the headings, as GitHub does. */
-function listAnchors(document: string): string[] {
-  const slugCounts = new Map<string, number>()
-  return find(readProse(document), /^#{1,6} +(.+?) *$/gm).map(({ text }) => {
-    const slug = text
-      .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}\s_-]/gu, '')
-      .replace(/\s/g, '-')
-
-    const count = slugCounts.get(slug) ?? 0
-    slugCounts.set(slug, count + 1)
-    return count === 0 ? slug : `${slug}-${count}`
-  })
-}
 
 function* linksResolve(): Iterable<Problem> {
   for (const file of documents) {

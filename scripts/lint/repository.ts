@@ -52,6 +52,22 @@ export const findCodeSpans = (document: string): Excerpt[] => find(readProse(doc
 
 export const findHeadings = (document: string): Excerpt[] => find(readProse(document), /^## (.+)$/gm)
 
+/** Derives the anchors from the headings, as GitHub does. */
+export function listAnchors(document: string): string[] {
+  const slugCounts = new Map<string, number>()
+  return find(readProse(document), /^#{1,6} +(.+?) *$/gm).map(({ text }) => {
+    const slug = text
+      .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N}\s_-]/gu, '')
+      .replace(/\s/g, '-')
+
+    const count = slugCounts.get(slug) ?? 0
+    slugCounts.set(slug, count + 1)
+    return count === 0 ? slug : `${slug}-${count}`
+  })
+}
+
 /**
  * Returns the section under a level 2 heading, padded with blank lines to preserve line numbers. Returns an empty
  * string if the heading doesn't exist.
