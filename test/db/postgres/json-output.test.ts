@@ -177,7 +177,11 @@ const listCodeWords = (text: string): string[] => [...text.matchAll(/`([^`]+)`/g
 
 /** Lists what the page says about each subject. */
 function listDescriptions(): { subjects: string[]; text: string }[] {
-  const [, commands = '', actions = '', diagnostics = ''] = page.split(/^## .*$/m)
+  const readSection = (heading: string) => page.split(`\n${heading}\n`)[1]!.split(/^##+ /m)[0]!
+  const commands = readSection('### Fields by command')
+  const actions = readSection('### Action results')
+  const diagnostics = readSection('### Diagnostics')
+
   const listRows = (section: string) =>
     [...section.matchAll(/^\| (`.+?) \| (.+) \|$/gm)].map(([, subjects = '', text = '']) => ({
       subjects: listCodeWords(subjects),

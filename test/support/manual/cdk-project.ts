@@ -14,7 +14,7 @@ const OTHER_PAGES = [
 const DRIVERS = ['data-api', 'drizzle', 'kysely', 'mysql2', 'pg', 'prisma', 'sql']
 
 /** Returns the README, the pages in docs/start and the other pages with complete TypeScript examples. */
-export function compiledPages(): readonly string[] {
+function compiledPages(): readonly string[] {
   const firstPages = readdirSync('docs/start').map((page) => `docs/start/${page}`)
   return ['README.md', ...firstPages, ...OTHER_PAGES]
 }
@@ -42,7 +42,9 @@ export function writeCdkProject(folder: string): number {
   for (const page of compiledPages()) {
     const text = readFileSync(page, 'utf8')
     // An excerpt or a copy of a file has more words in its fence. The tutorial's files are compiled whole instead.
-    const blocks = parseCodeBlocks(text).filter(({ info }) => info === 'ts' || info === 'typescript')
+    // A fragment uses names that can't be declared here, which the first pages must not do.
+    const compiledFences = page.startsWith('docs/start/') ? /^(ts|typescript)( fragment)?$/ : /^(ts|typescript)$/
+    const blocks = parseCodeBlocks(text).filter(({ info }) => compiledFences.test(info))
     for (const { code, start } of blocks) {
       const [, name = `line-${text.slice(0, start).split('\n').length}.ts`] = /^ *\/\/ (\S+\.ts)\n/.exec(code) ?? []
       write(`${page}/${name}`, toModule(code))
