@@ -16,7 +16,7 @@ export interface FailedMessage {
 
 // This is a class because TypeScript omits a class's getters from a spread, as JavaScript does with these fields.
 /** The attempt number and the parsed event. Logging or spreading the message omits them. */
-declare class AttemptDetails {
+export declare class AttemptDetails {
   /** The attempt number, starting at 1. */
   get attempt(): number | undefined
   /** The parsed event, including its payload. */

@@ -76,6 +76,8 @@ export const faultsSchema = z.strictObject({
 export type FaultRule = z.output<typeof rule>
 /**
  * The faults to inject: a list of `rules` and an optional random `seed`. For the format, see docs/reference/local-stack.md.
+ *
+ * @hidden
  */
 export type FaultSetting = z.input<typeof faultsSchema>
 /**
