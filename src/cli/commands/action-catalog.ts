@@ -72,8 +72,12 @@ export const actionCommands: readonly ActionCommand[] = [
     examples: [
       ['outbox replay --type OrderPaid --from 2026-11-29T10:00:00Z --dry-run', 'count the matching events'],
       [
-        'outbox replay --destination bus --type OrderPaid --to reports --limit all --reason "new consumer"',
-        'replay to one destination',
+        'outbox replay --destination bus --type OrderPlaced --type OrderPaid --to reports --limit all --reason "new consumer"',
+        'backfill two types in order',
+      ],
+      [
+        'outbox replay --destination stock --from 1h --limit all --reason "queue was purged"',
+        'replay to one destination only',
       ],
       ['outbox replay --missed-by stock --to stock --limit all --dry-run', "count a consumer's missed events"],
       [

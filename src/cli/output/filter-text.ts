@@ -3,13 +3,14 @@ import type { ActionFilter, EventFilter } from '../../store/shared/engine-port.j
 
 /** Describes a filter, such as `failed events at "queue" of type OrderPaid`. */
 export function describeFilter(filter: ActionFilter, status: string | undefined = filter.status): string {
-  const { ids, aggregateId, orderingKey, eventType, destination, errorCode } = filter
+  const { ids, aggregateId, orderingKey, destination, errorCode } = filter
+  const types = filter.eventTypes?.join(' or ') ?? filter.eventType
   const parts = [
     status,
     'events',
     filter.missedBy && `missed by "${filter.missedBy}"`,
     destination === undefined ? undefined : describeDestination(destination),
-    eventType && `of type ${eventType}`,
+    types && `of type ${types}`,
     filter.eventVersion === undefined ? undefined : `with version ${filter.eventVersion}`,
     aggregateId && `for aggregate ${aggregateId}`,
     orderingKey && `with ordering key ${orderingKey}`,

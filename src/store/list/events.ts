@@ -12,6 +12,8 @@ import { toEventStatus, type EventStatus } from './status.js'
 /** Unlimited lists use smaller pages because every row in a page can end up in the response. */
 const UNLIMITED_LIST_PAGE_ROWS = 5000
 
+type ListOptions = PagingOptions & { readonly onPage?: (events: readonly EventStatus[]) => void }
+
 /**
  * Lists matching events by creation time, with one row per destination.
  *
@@ -23,8 +25,26 @@ export async function listEvents(
   executor: SqlExecutor,
   schema: string,
   search: EventSearch,
-  options?: PagingOptions & { readonly onPage?: (events: readonly EventStatus[]) => void },
+  options?: ListOptions,
 ): Promise<readonly EventStatus[]> {
+  if (search.eventTypes === undefined) {
+    return (await findRows(executor, schema, search, options)).map(toEventStatus)
+  }
+
+  // Search each type separately because the index on types is only in time order within one type.
+  let rows: readonly SqlRow[] = []
+  for (const eventType of search.eventTypes.filter((type) => type === (search.eventType ?? type))) {
+    rows = rows.concat(await findRows(executor, schema, { ...search, eventType, eventTypes: undefined }, options))
+  }
+  return mergeResults(rows, search).map(toEventStatus)
+}
+
+async function findRows(
+  executor: SqlExecutor,
+  schema: string,
+  search: EventSearch,
+  options?: ListOptions,
+): Promise<readonly SqlRow[]> {
   const { reports, quoted, dialect } = await resolveEngine(executor, options)
   const direction = getSortDirection(search)
 
@@ -46,7 +66,7 @@ export async function listEvents(
   const parameters: Record<string, SqlParameter> = {}
   const selectionSql = buildUnpagedQuery(reader, parameters)
   if (selectionSql !== undefined) {
-    return (await reader.readStatuses(selectionSql, parameters)).map(toEventStatus)
+    return reader.readStatuses(selectionSql, parameters)
   }
 
   const pageRows = options?.pageRows ?? (search.limit === ALL_ROWS ? UNLIMITED_LIST_PAGE_ROWS : undefined)
@@ -54,7 +74,7 @@ export async function listEvents(
   for (const table of selectListedTables(search)) {
     rows = rows.concat(await searchInPages(table, reader, pageRows))
   }
-  return mergeResults(rows, search).map(toEventStatus)
+  return mergeResults(rows, search)
 }
 
 const getSortColumn = ({ orderingKey }: EventSearch): string => (orderingKey === undefined ? 'created_at_us' : 'seq')

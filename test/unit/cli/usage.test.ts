@@ -56,7 +56,7 @@ describe('a CLI usage error', () => {
     [['redrive', '--all', '--to', 'bus'], /^outbox: unknown option '--to'/],
     [['redrive', '--all', '--reason', 'r', '--actor', 'me'], /^outbox: unknown option '--actor'/],
     [['reroute', '--all', '--reason', 'r'], /^outbox: required option '--to <name>' not specified\n$/],
-    [['replay', '--type', 'A', '--type', 'B'], /^outbox: --type was specified twice, but accepts only one value\n$/],
+    [['replay', '--key', 'A', '--key', 'B'], /^outbox: --key was specified twice, but accepts only one value\n$/],
     [
       ['migrate', '--schema', 'a', '--schema=b'],
       /^outbox: --schema was specified twice, but accepts only one value\n$/,
