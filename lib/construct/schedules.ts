@@ -6,6 +6,9 @@ import { LambdaInvoke } from 'aws-cdk-lib/aws-scheduler-targets'
 import type { Construct } from 'constructs'
 import type { Profile } from '../../src/config/settings.js'
 import { keepActiveEvent } from '../../src/core/model/invocation.js'
+import type { Timing } from './timing.js'
+
+type ScheduledFunctions = Readonly<Record<'relay' | 'monitor' | 'cleanup', { readonly function: IFunction }>>
 
 export interface ScheduleOptions {
   readonly description: string
@@ -15,6 +18,35 @@ export interface ScheduleOptions {
   readonly input?: ScheduleTargetInput
   /** The relay profile. Failed invocations are only retried with `on-demand`. */
   readonly profile?: Profile
+}
+
+/** Creates the schedules of the relay, the monitor and the cleanup. */
+export function createOutboxSchedules(
+  scope: Construct,
+  installation: string,
+  { relay, monitor, cleanup }: ScheduledFunctions,
+  { profile, tick, relays }: Timing,
+): readonly Schedule[] {
+  const schedules: Schedule[] = []
+  const addSchedule = (id: string, label: string, target: IFunction, interval: Duration): void => {
+    const description = `Outbox ${installation}: ${label}`
+    const expression = buildScheduleExpression(profile, interval)
+    schedules.push(createSchedule(scope, id, { description, expression, target, profile }))
+  }
+
+  // With `on-demand`, the relay schedules the monitor, so every scheduled invocation also verifies that wake-ups work.
+  if (profile !== 'on-demand') {
+    addSchedule('MonitorSchedule', 'monitor', monitor.function, tick)
+  }
+
+  for (let number = 1; number <= relays; number++) {
+    const id = number === 1 ? 'RelaySchedule' : `RelaySchedule${number}`
+    addSchedule(id, `relay ${number} of ${relays}`, relay.function, tick)
+  }
+
+  const cleanupInterval = profile === 'on-demand' ? tick : Duration.hours(1)
+  addSchedule('CleanupSchedule', 'cleanup', cleanup.function, cleanupInterval)
+  return schedules
 }
 
 /**

@@ -20,7 +20,7 @@ export const consumerName = z
   .string()
   .regex(/^[\w.:/-]{1,100}$/, 'must be 1 to 100 letters, digits or the characters _ . : / -, as in createInbox')
 
-const eventType = z
+export const exactEventType = z
   .string()
   .min(1)
   .regex(/^[^*?]*$/, 'must be an exact event type, without the wildcards * and ?')
@@ -54,7 +54,7 @@ function checkSize(consumers: ExpectedConsumers['consumers'], context: z.Refinem
   }
 }
 
-const eventTypes = z.array(eventType).min(1, 'must list at least one event type')
+const eventTypes = z.array(exactEventType).min(1, 'must list at least one event type')
 
 export const consumersSchema: z.ZodType<ExpectedConsumers['consumers']> = z.preprocess(
   rejectPrototypeKey,

@@ -145,15 +145,17 @@ describe('OutboxRelay', () => {
     ['a short missedAfter', () => ({ consumers, missedAfter: Duration.seconds(899) }), 'missedAfter is 899 s, but'],
     ['a long missedAfter', () => ({ consumers, missedAfter: Duration.days(8) }), 'to 604800 (7 days)'],
     ['a fractional missedAfter', () => ({ consumers, missedAfter: Duration.millis(900_500) }), 'is 900.5 s, but'],
-    [
-      'missedAfter without consumers',
-      () => ({ missedAfter: Duration.hours(1) }),
-      'alarms.missedAfter has no effect without alarms.consumers',
-    ],
   ])('rejects %s', (_, buildAlarms, message) => {
     const stack = otherStack()
 
     expect(() => createOutbox({ alarms: buildAlarms(stack) }, stack)).toThrow(message)
+  })
+
+  it('rejects missedAfter without consumers at synthesis', () => {
+    const stack = otherStack()
+    createOutbox({ alarms: { missedAfter: Duration.hours(1) } }, stack)
+
+    expect(() => Template.fromStack(stack)).toThrow('alarms.missedAfter has no effect without alarms.consumers')
   })
 
   it.each<[situation: string, changes: Partial<OutboxRelayProps>, warnings: string[]]>([
@@ -164,7 +166,11 @@ describe('OutboxRelay', () => {
     ['a short retention without consumers', { retention: Duration.hours(1) }, []],
     ['a type that ends with a space', { alarms: { consumers: { stock: ['Paid '] } } }, ['paddedPattern']],
   ])('has the expected warnings for %s', (_, changes, warnings) => {
-    expect(getWarningIds(createOutbox(changes).stack)).toEqual(warnings)
+    const { stack } = createOutbox(changes)
+
+    Template.fromStack(stack)
+
+    expect(getWarningIds(stack)).toEqual(warnings)
   })
 
   it('creates the alarms and asks for a migration if the schema is managed elsewhere', () => {
