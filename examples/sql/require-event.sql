@@ -8,7 +8,7 @@ CREATE SCHEMA IF NOT EXISTS require_event;
 CREATE TABLE IF NOT EXISTS require_event.mode (mode text PRIMARY KEY CHECK (mode = 'enforce'));
 
 -- EDIT the name of your table, here and wherever the word orders appears below.
-CREATE FUNCTION require_event.orders() RETURNS trigger
+CREATE OR REPLACE FUNCTION require_event.orders() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 -- Together with ORDER BY, this forces the index on aggregate_id, even in a plan made while the outbox was empty.
@@ -20,7 +20,8 @@ DECLARE
   problem text;
 BEGIN
   -- EDIT both lists to contain that column and the columns whose changes need an event.
-  IF TG_OP = 'UPDATE' AND (NEW.id, NEW.status) IS NOT DISTINCT FROM (OLD.id, OLD.status) THEN
+  -- They are compared as text because some types, such as json, have no equality operator.
+  IF TG_OP = 'UPDATE' AND CAST(ROW(NEW.id, NEW.status) AS text) = CAST(ROW(OLD.id, OLD.status) AS text) THEN
     RETURN NULL;
   END IF;
   -- An event from this transaction has the start time of the transaction, which is now().
@@ -47,10 +48,13 @@ DO $$ BEGIN
   INSERT INTO require_event.mode VALUES ('enforce') ON CONFLICT DO NOTHING;
   CREATE TEMP TABLE probe AS SELECT * FROM orders LIMIT 0;
   CREATE TRIGGER probe AFTER INSERT ON probe FOR EACH ROW EXECUTE FUNCTION require_event.orders();
-  INSERT INTO probe DEFAULT VALUES;
+  -- Unlike DEFAULT VALUES, this join yields a row of nulls even if a column has a NOT NULL domain.
+  INSERT INTO probe SELECT orders.* FROM (SELECT) AS one_row LEFT JOIN orders ON false;
   RAISE 'The function accepted a row that has no event';
 EXCEPTION WHEN integrity_constraint_violation THEN NULL;
 END $$;
+
+DROP TRIGGER IF EXISTS require_event ON orders;
 
 CREATE CONSTRAINT TRIGGER require_event
 -- EDIT this list to contain the same columns as the lists in the function.

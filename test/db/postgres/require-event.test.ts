@@ -438,6 +438,45 @@ describe('the installed trigger', () => {
     await expect(payWithEventFor('order')).resolves.toBeUndefined()
   })
 
+  test('checks only one transition if its condition names the new value', async () => {
+    const id = await placeOrder()
+    const condition = quoteGuide("NEW.status = 'paid' AND")
+    await reinstallTrigger(
+      REQUIRE_EVENT_SQL.replace(quoteGuide('INSERT OR DELETE OR'), '').replace('WHEN (', `WHEN (${condition} `),
+    )
+
+    await service.query(`UPDATE orders SET status = 'packed' WHERE id = '${id}'`)
+    expect(await readWarnings()).toEqual([])
+
+    await service.query(payOrder(id))
+    await service.query(payOrder(id))
+    expect(await readWarnings()).toHaveLength(1)
+  })
+
+  test.each([
+    ['json', '{"gift": true}', '{"gift": false}'],
+    ['json[]', '{1}', '{2}'],
+    ['xml', '<a/>', '<b/>'],
+    ['point', '(1,2)', '(2,1)'],
+    // The function's search path doesn't include the operators of an extension.
+    ['hstore', 'a=>1', 'a=>2'],
+    ['text', '', null],
+  ])('reports only a real change to a %s column', async (type, oldValue, newValue) => {
+    await api.db.query('CREATE EXTENSION IF NOT EXISTS hstore')
+    await owner.query(`CREATE TABLE carts (id integer, status ${type})`)
+    onTestFinished(async () => {
+      await owner.query('DROP TABLE carts')
+    })
+    await owner.query('INSERT INTO carts VALUES (1, $1)', [oldValue])
+    await runMigration(owner, REQUIRE_EVENT_SQL.replaceAll('orders', 'carts'))
+
+    await owner.query('UPDATE carts SET status = $1', [oldValue])
+    expect(await readWarnings()).toEqual([])
+
+    await owner.query('UPDATE carts SET status = $1', [newValue])
+    expect(await readWarnings()).toHaveLength(1)
+  })
+
   test.each([
     ['read events', 'SELECT aggregate_id FROM outbox.events'],
     ['change the mode', 'DELETE FROM require_event.mode'],
@@ -479,6 +518,31 @@ describe('the migration', () => {
 
     await service.query(insertOrder(randomUUID()))
     expect(await readWarnings()).toHaveLength(1)
+  })
+
+  test('can run again to watch another column, which keeps the mode', async () => {
+    const id = await placeOrder()
+    await owner.query(ENFORCE_SQL)
+
+    await migrateThroughDataApi(REQUIRE_EVENT_SQL.replaceAll('status', 'note').split('\n\n'))
+
+    expect(await service.query(payOrder(id))).toMatchObject({ rowCount: 1 })
+    await expect(service.query(`UPDATE orders SET note = 'gift' WHERE id = '${id}'`)).rejects.toThrow(id)
+  })
+
+  test('finds a misspelled column in a table that has a NOT NULL domain', async () => {
+    const createTable = 'CREATE DOMAIN sku AS text NOT NULL; CREATE TABLE items (id sku, state text);'
+
+    const result = runMigration(owner, createTable + REQUIRE_EVENT_SQL.replaceAll('orders', 'items'))
+
+    await expect(result).rejects.toThrow('no field "status"')
+  })
+
+  test('can alter the table after changing its rows only if it opts out first', async () => {
+    const sql = `${payOrder(await placeOrder())}; ALTER TABLE orders ALTER note DROP DEFAULT`
+
+    await expect(runMigration(owner, sql)).rejects.toThrow('pending trigger events')
+    await expect(runMigration(owner, `SET LOCAL app.require_event = off; ${sql}`)).resolves.toBeUndefined()
   })
 
   test('rolls back through the Data API if a later statement fails', async () => {
