@@ -11,15 +11,15 @@ export const bodyProperties = {
   format: formatProperty(z.enum(['cloudevents', 'raw', 'binary'])),
   contentType: property(
     z.string().max(MAX_CONTENT_TYPE_CHARACTERS).regex(MEDIA_TYPE, 'must be a media type, such as application/avro'),
-    'The content type of a `raw` or `binary` message',
-    '`application/json`, or `application/octet-stream` for `binary`',
+    'The content type of a `raw` or `binary` message. A webhook can also send a CloudEvent as another JSON type, such as `application/json`',
+    '`application/cloudevents+json`, `application/json` for `raw`, or `application/octet-stream` for `binary`',
     'a media type',
   ),
 }
 
 export type BodyOptions = z.output<z.ZodObject<typeof bodyProperties>>
 
-/** Pass this to `superRefine` of a schema that has `bodyProperties`. */
+/** Pass this to `superRefine` of a broker's schema. A broker's consumers recognize a CloudEvent by its content type. */
 export function checkBodyOptions({ format = 'cloudevents', contentType }: BodyOptions, context: z.RefinementCtx): void {
   if (contentType === undefined || format !== 'cloudevents') {
     return

@@ -28,10 +28,10 @@ export function encodeBody(
   return Buffer.from(format === 'raw' ? event.payload : encodeVerbatimCloudEvent(event, { source }, extensions))
 }
 
-/** Returns the content type for a raw or binary message, or undefined for a CloudEvent. */
+/** Returns a message's content type, or undefined for a CloudEvent with the standard type. */
 export function resolvePayloadContentType({ format = 'cloudevents', contentType }: BodyOptions): string | undefined {
   if (format === 'cloudevents') {
-    return undefined
+    return contentType
   }
   return contentType ?? (format === 'raw' ? 'application/json' : 'application/octet-stream')
 }

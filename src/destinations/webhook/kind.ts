@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { bodyProperties, checkBodyOptions } from '../shared/body-options.js'
+import { bodyProperties } from '../shared/body-options.js'
 import { property } from '../shared/config-property.js'
 import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
 import { endpointUrl, isLoopback } from '../shared/endpoint-url.js'
@@ -18,6 +18,7 @@ const BUILT_IN_HEADERS = [
 const TRANSFER_HEADERS =
   /^(host|content-(length|encoding)|transfer-encoding|connection|keep-alive|te|upgrade|expect|trailer)$/i
 const CREDENTIAL_HEADERS = /^(authorization|cookie|proxy-.*)$/i
+const JSON_MEDIA_TYPE = /^[^;]*[/+]json *(;|$)/i
 /** The maximum number of mapped headers. It stays well below the limit of 100 headers that many servers enforce. */
 const MAX_HEADERS = 50
 
@@ -60,7 +61,14 @@ const schema = z.strictObject({
 })
 
 const checkedSchema = schema
-  .superRefine(checkBodyOptions)
+  .refine(
+    ({ format = 'cloudevents', contentType }) =>
+      format !== 'cloudevents' || contentType === undefined || JSON_MEDIA_TYPE.test(contentType),
+    {
+      path: ['contentType'],
+      error: 'must be a JSON type, such as application/json, unless format is "binary" or "raw"',
+    },
+  )
   .refine(
     ({ url, allowHttp }) =>
       allowHttp === true || !URL.canParse(url) || new URL(url).protocol !== 'http:' || isLoopback(new URL(url)),

@@ -31,6 +31,7 @@ describe("a destination's message options", () => {
       'rabbitmq',
       { ...mapHeaders('x-tenant', 'X-Tenant'), format: 'raw', contentType: 'application/vnd.shop+json; v=2' },
     ],
+    ['webhook', { contentType: 'application/json; charset=utf-8' }],
     ['webhook', { headers: { 'X-Kind': { column: 'aggregate_type' }, 'X-Stage': { value: 'prod' } } }],
   ] as const)('valid options are accepted for type %s', (kind, options) => {
     expect(parse(kind, options)).toMatchObject(options)
@@ -135,9 +136,15 @@ describe("a destination's message options", () => {
       'headers.a must be one of {"header": "<name>"}',
     ],
     [
-      'contentType unless format is "binary" or "raw"',
+      "a CloudEvent's contentType that isn't JSON",
       'webhook',
       { contentType: 'application/avro' },
+      'contentType must be a JSON type, such as application/json, unless format is "binary" or "raw"',
+    ],
+    [
+      'contentType unless format is "binary" or "raw"',
+      'rabbitmq',
+      { contentType: 'application/json' },
       'contentType must be omitted unless format is "binary" or "raw"',
     ],
     [

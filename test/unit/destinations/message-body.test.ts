@@ -1,4 +1,5 @@
 import { createHmac } from 'node:crypto'
+import Fastify from 'fastify'
 import { describe, expect, it } from 'vitest'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
 import { prepare } from '../../../src/core/relay/prepare.js'
@@ -89,6 +90,26 @@ describe('the binary format', () => {
       'content-type': 'application/avro',
       'webhook-signature': `v1,${signature.digest('base64')}`,
     })
+  })
+})
+
+describe("a webhook's CloudEvent", () => {
+  it.each([
+    [undefined, 415],
+    ['application/json', 204],
+  ])("with contentType %s gets a %i from Fastify's default parser", async (contentType, status) => {
+    const endpoint = await startWebhookEndpoint()
+    const receiver = Fastify().post('/', (request, reply) =>
+      reply.code('data' in Object(request.body) ? 204 : 400).send(),
+    )
+
+    await send(openPublisher(connect, { type: 'webhook', url: endpoint.url, contentType }))
+    const { headers, bytes } = endpoint.requests[0]!
+
+    expect(await receiver.inject({ method: 'POST', url: '/', headers, body: bytes })).toHaveProperty(
+      'statusCode',
+      status,
+    )
   })
 })
 
