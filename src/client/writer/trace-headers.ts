@@ -1,5 +1,6 @@
+import { normalizeHeaderName } from '../../core/model/header-names.js'
 import type { TraceHeaders } from '../../telemetry/tracing/trace-context.js'
-import { maxHeadersBytes, normalizeHeaderName } from './validate-event.js'
+import { maxHeadersBytes } from './validate-event.js'
 
 /**
  * Adds the trace context to headers that don't have one. Omits trace headers that exceed the size limit because tracing

@@ -69,7 +69,7 @@ describe('an EventBridge entry', () => {
   it('has the CloudEvent as its detail', () => {
     const event = outboundEvent({ headers: JSON.stringify({ 'X-Amzn-Trace-Id': traceHeader, type: 'clash' }) })
 
-    expect(createPublisher().prepare(event)).toMatchObject({ ok: true, droppedHeaders: 1 })
+    expect(createPublisher().prepare(event)).toMatchObject({ ok: true, droppedHeaders: 0 })
     expect(prepare(event).entry).toEqual({
       EventBusName: 'bus',
       Source: 'orders',
@@ -79,7 +79,7 @@ describe('an EventBridge entry', () => {
       Detail:
         '{"specversion":"1.0","id":"0197f3a2-5b1c-7d3e-8f00-0123456789ab","source":"orders","type":"OrderCreated",' +
         '"time":"2026-11-29T10:00:00.123Z","datacontenttype":"application/json","eventversion":1,' +
-        `"xamzntraceid":"${traceHeader}","data":{"orderId": 42}}`,
+        `"xamzntraceid":"${traceHeader}","xtype":"clash","data":{"orderId": 42}}`,
     })
   })
 

@@ -79,12 +79,12 @@ describe('an SNS message', () => {
     const event = outboundEvent({ headers: JSON.stringify({ Traceparent: traceparent, tenant: 't1', id: 'clash' }) })
     const preparation = createPublisher().prepare(event)
 
-    expect(preparation).toMatchObject({ ok: true, droppedHeaders: 1 })
+    expect(preparation).toMatchObject({ ok: true, droppedHeaders: 0 })
     expect(prepare(event).entry).toEqual({
       Message:
         '{"specversion":"1.0","id":"0197f3a2-5b1c-7d3e-8f00-0123456789ab","source":"orders","type":"OrderCreated",' +
         '"time":"2026-11-29T10:00:00.123Z","datacontenttype":"application/json","eventversion":1,' +
-        `"traceparent":"${traceparent}","tenant":"t1","data":{"orderId": 42}}`,
+        `"traceparent":"${traceparent}","tenant":"t1","xid":"clash","data":{"orderId": 42}}`,
       MessageAttributes: {
         eventId: toStringAttribute(event.id),
         eventType: toStringAttribute('OrderCreated'),

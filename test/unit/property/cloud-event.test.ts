@@ -17,12 +17,17 @@ const rawJson = json.map((value) =>
   value.replace(/\\u(d[89a-f][0-9a-f]{2})/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16))),
 )
 
+/** Values are distinct and not null, so each header is either sent or counted as dropped. */
+const storedHeaders = fc
+  .uniqueArray(fc.tuple(text, fc.oneof(text, fc.jsonValue())), { selector: ([, value]) => JSON.stringify(value) })
+  .map((entries) => Object.fromEntries(entries.filter(([, value]) => value !== null)))
+
 const OUTSIDE_XML = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/u
 
 describe('a CloudEvent', () => {
   it('is valid JSON with only XML-safe characters and an equivalent payload for any event', () => {
     fc.assert(
-      fc.property(rawJson, text, fc.option(text), fc.dictionary(text, text), (payload, key, aggregateId, headers) => {
+      fc.property(rawJson, text, fc.option(text), storedHeaders, (payload, key, aggregateId, headers) => {
         const event = outboundEvent({ payload, orderingKey: key, aggregateId, headers: JSON.stringify(headers) })
         const { text: encoded, droppedHeaders } = cloudEvent(event, { source: 'orders' })
 
