@@ -39,7 +39,7 @@ export function renderLogsAndMetrics(): string {
     '',
     'All of these metrics are gauges with an `installation` label. The backlog age also has a `destination` label, and missed events have a `consumer` label. Results are cached for 15 s regardless of how many servers scrape the endpoint. If the database is unavailable, the scrape fails and `up` is 0. Scraping prevents the cluster from auto-pausing.',
     '',
-    '[A relay process](../guide/run-as-a-process.md#process-reference) serves the same gauges, plus `outbox_destinations_missing` and the following process metrics:',
+    '[A relay process](../guide/run-as-a-process.md) serves the same gauges, plus `outbox_destinations_missing` and the following process metrics:',
     '',
     '| Metric | Type | Additional label | Description |',
     '| --- | --- | --- | --- |',
