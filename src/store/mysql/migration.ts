@@ -11,6 +11,7 @@ import { dropIndex, restoreDefinition, restoreKey } from './definition-fixes.js'
 import { readDefinitions } from './definitions.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'
+import { listOutboxes } from './placement.js'
 import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
 import { COLLATION, indexStatements, requiredState, restoreColumn } from './repairs.js'
 import { splitStatements, withInstalledNames } from './routine-text.js'
@@ -44,6 +45,7 @@ export const migration: MigrationEngine = {
   backfill: backfillIdempotencyLocks,
   suggestChange: (context) => offerColumnChecks(context.database, context.schema, context),
   tables,
+  listOutboxes,
   readCatalog,
   readDefinitions,
   restoreDefinition,

@@ -1,10 +1,11 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 
-/**
- * Validates a schema name. Only plain lower-case names pass, so they never need escaping. Throws `ConfigurationError`.
- */
+/** Returns whether an outbox can use this schema. Only plain lowercase names pass, so they never need escaping. */
+export const isSchemaName = (schema: string): boolean => /^[a-z_][a-z0-9_]{0,62}$/.test(schema)
+
+/** Returns the schema name, or throws `ConfigurationError` if it's invalid. */
 export function requireSchema(schema: string): string {
-  if (/^[a-z_][a-z0-9_]{0,62}$/.test(schema)) {
+  if (isSchemaName(schema)) {
     return schema
   }
   throw new ConfigurationError(

@@ -84,6 +84,22 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
         .toEqual([])
     })
 
+    it("keeps the session's last generated ID", async () => {
+      const isMysql = rig.engine === 'mysql'
+      const orders = isMysql ? 'outbox.orders' : 'orders'
+      await writer.query(`CREATE TEMPORARY TABLE ${orders} (id SERIAL, note TEXT)`)
+      await writer.query(`INSERT INTO ${orders} (note) VALUES ('a')`)
+      // Advance the outbox's counters past the order's ID.
+      await rig.write('Made', 'k', 2)
+      await rig.takeFeed()
+
+      const id = await insert({}, writer)
+
+      expect(await takeFeedIds()).toEqual([id])
+      const [row] = await writer.query(`SELECT ${isMysql ? 'LAST_INSERT_ID()' : 'lastval()'} AS id`)
+      expect(Number(row?.['id'])).toBe(1)
+    })
+
     it.each([
       { headers: { tenant: { header: 'Tenant-Id' } } },
       { format: 'binary' },

@@ -75,7 +75,7 @@ describe('the installation that owns an outbox', () => {
   test('is recorded by only one of two concurrent first migrations', async () => {
     const schema = emptySchema()
     const results = await Promise.allSettled(
-      ['orders', 'billing'].map((installation) => migrate(database, within(schema, { installation }))),
+      ['stock', 'returns'].map((installation) => migrate(database, within(schema, { installation }))),
     )
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
   })
