@@ -1,5 +1,4 @@
 import { ConfigurationError } from '../../core/model/errors.js'
-import { describeMistake, SEVERAL_HOSTS } from './url-mistakes.js'
 import { UrlParameters } from './url-parameters.js'
 import { parseSecurity, type UrlSecurity } from './url-security.js'
 
@@ -41,6 +40,11 @@ const URL_PATTERN = new RegExp(
   'i',
 )
 
+const INVALID_URL =
+  'is not a valid URL (not shown because it may contain a password). Use the format ' +
+  'postgres://user:password@host:5432/database?name=value or mysql://user:password@host:3306/database, with one host, ' +
+  'and percent-encode special characters in the password and parameters (@ as %40, / as %2F, ? as %3F, # as %23, % as %25)'
+
 const DEFAULT_PORTS = { postgres: 5432, mysql: 3306 }
 
 /**
@@ -59,8 +63,8 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
 
   // Strip surrounding quotes because `docker run --env-file` and Compose `environment` lists include them in the value.
   const text = url.trim().replace(/^(["'])(.*)\1$/s, '$2')
-  const decode = (part = ''): string => percentDecode(part) ?? fail(describeMistake(text))
-  const parts = URL_PATTERN.exec(text)?.groups ?? fail(describeMistake(text))
+  const decode = (part = ''): string => percentDecode(part) ?? fail(INVALID_URL)
+  const parts = URL_PATTERN.exec(text)?.groups ?? fail(INVALID_URL)
   const parameters = new UrlParameters(parts['query'] ?? '', decode)
 
   const engine = /^(mysql|trilogy)/i.test(parts['scheme'] ?? '') ? 'mysql' : 'postgres'
@@ -71,7 +75,7 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
 
   const isSocket = address.startsWith('/')
   if (!isSocket && address.includes(',')) {
-    fail(SEVERAL_HOSTS)
+    fail(INVALID_URL)
   }
 
   const port = Number(parameters.take('port') ?? parts['port'] ?? DEFAULT_PORTS[engine])
