@@ -1,6 +1,6 @@
 const ALLOWED_TIMES =
   'It must be a time in UTC, e.g. 2026-11-29 or 2026-11-29T10:00; a time with an offset, e.g. 2026-11-29 10:00:00+01; ' +
-  'now, today or yesterday; a relative time in the past, e.g. 30m, 1h30m, 2d or 1w; or milliseconds since 1970.'
+  'now, today or yesterday; a relative time in the past, e.g. 30m, 1h30m, 2d or 1w; or 13-digit milliseconds since 1970.'
 
 const DAY_MS = 86_400_000
 const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS, w: 7 * DAY_MS }
@@ -14,15 +14,6 @@ const TIMESTAMP_PATTERN =
  * seconds, it can only mean minutes.
  */
 const monthsOrMinutes = /^(\d+) ?M(?! ?\d+ ?[sS])/
-
-/** The 12- and 14-digit date formats, each with a replacement pattern that converts it to a timestamp. */
-const compactTimestamps: readonly (readonly [RegExp, string])[] = [
-  [/^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3t$4:$5'],
-  [/^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3t$4:$5:$6'],
-  [/^(\d\d)(\d\d)(20\d\d)(\d\d)(\d\d)(?:\d\d)?$/, '$3-$2-$1t$4:$5'],
-  [/^(\d\d)(\d\d)(20\d\d)(\d\d)(\d\d)(?:\d\d)?$/, '$3-$1-$2t$4:$5'],
-  [/^(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '20$1-$2-$3t$4:$5:$6'],
-]
 
 /**
  * Parses a user-entered time into epoch milliseconds. Returns null if it's invalid or ambiguous. The time zone defaults
@@ -45,7 +36,8 @@ export function parseTime(input: string, nowMs: number): number | null {
     return midnightMs - DAY_MS
   }
 
-  if (/^\d{12,14}$/.test(text)) {
+  // A number with 12 or 14 digits could be a compact date, such as 202612161000.
+  if (/^\d{13}$/.test(text)) {
     return Number(text)
   }
   return DURATION_PATTERN.test(text) ? Math.max(0, nowMs - parseDurationMs(text)) : parseTimestamp(text)
@@ -58,16 +50,6 @@ function findAmbiguity(text: string): string | undefined {
   const [, count] = monthsOrMinutes.exec(text) ?? []
   if (count !== undefined && DURATION_PATTERN.test(text.toLowerCase())) {
     return `M can mean months or minutes. Write ${Number(count) * 30}d for months, or ${count}m for minutes.`
-  }
-
-  for (const [digits, replacement] of compactTimestamps) {
-    const asTimestamp = text.replace(digits, replacement)
-    if (!digits.test(text) || parseTimestamp(asTimestamp) === null) {
-      continue
-    }
-
-    const asEpoch = new Date(Number(text)).toISOString()
-    return `It can mean ${asTimestamp.toUpperCase()} or, as milliseconds since 1970, ${asEpoch}. Specify one of these instead.`
   }
   return undefined
 }

@@ -26,27 +26,30 @@ test.each([
   ['2d', '2026-12-15T15:30:00.000Z'],
   ['1H30M', '2026-12-17T14:00:00.000Z'],
   ['1M30S', '2026-12-17T15:28:30.000Z'],
-  ['946684800000', '2000-01-01T00:00:00.000Z'],
   ['1796000000000', '2026-11-30T00:53:20.000Z'],
 ])('a CLI time option converts "%s" to the expected UTC time', (text, expected) => {
   expect(new Date(parseTimeOption(text)).toISOString()).toBe(expected)
 })
 
-test.each(['2026-02-31', '2026-12-16T25:00', '1796000000', '10:00', '3y', '1h30', '2026-12-16 10:00+99', '-1h', ''])(
-  'a CLI time option rejects %j',
-  (text) => {
-    expect(() => parseTimeOption(text)).toThrow('It must be a time in UTC')
-  },
-)
+test.each([
+  '2026-02-31',
+  '2026-12-16T25:00',
+  '1796000000',
+  '202612161000',
+  '20261222052348',
+  '10:00',
+  '3y',
+  '1h30',
+  '2026-12-16 10:00+99',
+  '-1h',
+  '',
+])('a CLI time option rejects %j', (text) => {
+  expect(() => parseTimeOption(text)).toThrow('It must be a time in UTC')
+})
 
 test.each([
   ['1M', 'Write 30d for months, or 1m for minutes'],
   [' 2 M 3d ago', 'Write 60d for months, or 2m for minutes'],
-  ['20261222052348', '2026-12-22T05:23:48 or, as milliseconds since 1970, 2612-'],
-  ['202612300000', '2026-12-30T00:00 or, as milliseconds since 1970, 1976-'],
-  ['261222052348', '2026-12-22T05:23:48 or'],
-  ['221220260523', '2026-12-22T05:23 or'],
-  ['12222026052348', '2026-12-22T05:23 or'],
 ])('a CLI time option rejects %j as ambiguous and explains how it could be read', (text, readings) => {
   expect(() => parseTimeOption(text)).toThrow(readings)
 })
