@@ -4,6 +4,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { doorbellState, ringEvent } from '../../core/model/invocation.js'
 import { emitWarning } from '../../core/model/node-process.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
+import { withinTimeout } from '../../platform/timeout.js'
 
 /** The timeout for invoking the relay. Lambda normally accepts an asynchronous invocation much faster. */
 const TIMEOUT_MS = 500
@@ -56,24 +57,17 @@ export function createRing(sdkPromise: Promise<LambdaSdk>, region?: string, maxA
       return 'OUTBOX_RELAY_FUNCTION is not set'
     }
 
-    const abortController = new AbortController()
-    let timer: NodeJS.Timeout | undefined
-    // Race against a timer because the SDK ignores the abort signal until it has credentials and a connection.
-    const timeout = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => {
-        reject(new Error(`Lambda did not respond within ${timeoutMs} ms`))
-        abortController.abort()
-      }, timeoutMs)
-    })
-
     try {
-      await Promise.race([invokerPromise.then((invoke) => invoke(functionName, abortController.signal)), timeout])
+      // Aborting isn't enough because the SDK ignores the signal until it has credentials and a connection.
+      await withinTimeout(
+        timeoutMs,
+        (signal) => invokerPromise.then((invoke) => invoke(functionName, signal)),
+        () => new Error(`Lambda did not respond within ${timeoutMs} ms`),
+      )
       return null
     } catch (error) {
       const { name, message } = error as Error
       return name === 'Error' || error instanceof ConfigurationError ? message : `${name}: ${message}`
-    } finally {
-      clearTimeout(timer)
     }
   }
 }

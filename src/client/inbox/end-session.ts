@@ -1,4 +1,5 @@
 import { isError } from '../../core/model/value-types.js'
+import { withinTimeout } from '../../platform/timeout.js'
 import { inboxStores } from '../../store/inbox-stores.js'
 import type { SessionEnd } from '../../store/shared/inbox-port.js'
 import type { InboxSession, InNewSession } from './session.js'
@@ -41,7 +42,7 @@ export function endSession(
     },
     () => true,
   )
-  const endedItselfInTime = withTimeout(RESPONSE_TIMEOUT_MS, endedItself).finally(close)
+  const endedItselfInTime = withinTimeout(RESPONSE_TIMEOUT_MS, () => endedItself).finally(close)
 
   const endFromOutside = async (): Promise<boolean> => {
     // The session ID is known only after inserting a record. Before that, the session doesn't hold any locks.
@@ -51,7 +52,7 @@ export function endSession(
     }
     return true
   }
-  const ended = endedItselfInTime.then((isOver) => isOver || endFromOutside()).catch(() => false)
+  const ended = endedItselfInTime.then((isOver) => isOver === true || endFromOutside()).catch(() => false)
 
   if (close !== undefined) {
     return { released: endedItselfInTime.catch(() => undefined).then(() => how), ended }
@@ -66,12 +67,6 @@ export function endSession(
   // Use whichever session succeeds first. The busy session might become free while the second is waiting for a
   // connection.
   return { released, ended: Promise.race([ended, endedItself.then((isOver) => isOver || ended)]) }
-}
-
-function withTimeout(timeoutMs: number, result: Promise<boolean>): Promise<boolean> {
-  let timer: ReturnType<typeof setTimeout>
-  const timeout = new Promise<boolean>((resolve) => (timer = setTimeout(resolve, timeoutMs, false)))
-  return Promise.race([result, timeout]).finally(() => clearTimeout(timer))
 }
 
 /**

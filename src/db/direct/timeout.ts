@@ -25,14 +25,3 @@ export function untilAborted<Value>(
     void promise.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject)
   })
 }
-
-/** Waits up to `ms` for `work`. Unlike `AbortSignal.timeout()`, the timer keeps the process alive. */
-export async function withTimeout<Value>(ms: number, work: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
-  const controller = new AbortController()
-  const timer = setTimeout(() => controller.abort(), ms)
-  try {
-    return await untilAborted(work(controller.signal), controller.signal)
-  } finally {
-    clearTimeout(timer)
-  }
-}

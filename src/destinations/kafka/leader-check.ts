@@ -1,5 +1,5 @@
 import type { Clock } from '../../core/model/clock.js'
-import { withinTimeout } from '../shared/timeout.js'
+import { withinTimeout } from '../../platform/timeout.js'
 import { type Broker, hasNewLeader } from './partitions.js'
 import type { Metadata, TopicProducer } from './producer.js'
 import { formatAddress, type ServerList } from './server-list.js'

@@ -1,5 +1,5 @@
 import type { DestinationFault, PublishResult } from '../../core/model/outcome.js'
-import { withinTimeout } from '../shared/timeout.js'
+import { withinTimeout } from '../../platform/timeout.js'
 import type { ResultsByEntry } from './channel.js'
 import type { RabbitmqEntry } from './entry.js'
 import { findEntryRejection, createBrokerFault, classifyFailure } from './faults.js'

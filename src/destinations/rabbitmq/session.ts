@@ -1,8 +1,8 @@
 import type * as Amqp from 'amqplib'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
+import { withinTimeout } from '../../platform/timeout.js'
 import type { SecretReader } from '../shared/secret-reader.js'
 import { VERIFY_CERTIFICATE } from '../shared/tls-secret.js'
-import { withinTimeout } from '../shared/timeout.js'
 import { PublishChannel } from './channel.js'
 import type { Login } from './login.js'
 

@@ -6,6 +6,7 @@ import { CredentialsRefusedError } from '../../db/direct/credentials.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
 import type { DatabaseOptions } from '../../db/open-database.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { withinTimeout } from '../../platform/timeout.js'
 import { withoutInstrumentation } from '../../telemetry/tracing/api.js'
 import { createStallLogger } from '../job.js'
 import type { ProcessOptions, RunRelayResult } from './contract.js'
@@ -171,13 +172,5 @@ async function serveEndpoints(
 }
 
 async function endsWithin(work: Promise<unknown> | undefined, ms: number): Promise<boolean> {
-  const ended = new AbortController()
-  try {
-    return await Promise.race([
-      Promise.resolve(work).then(() => true),
-      systemClock.sleep(ms, ended.signal).then(() => false),
-    ])
-  } finally {
-    ended.abort()
-  }
+  return (await withinTimeout(ms, () => Promise.resolve(work).then(() => true))) ?? false
 }
