@@ -4,7 +4,7 @@ import { describeFailure, MAX_RETRY_AFTER_MS } from '../shared/classify.js'
 import { isTlsFailure } from '../shared/fault-codes.js'
 import { SecretError, toSecretFault } from '../shared/secret-reader.js'
 import { ProxyError } from './proxy.js'
-import type { Reply } from './reply.js'
+import type { Reply } from './http-client.js'
 
 /** Status codes that fail an event immediately. The endpoint rejected the content, so a retry can't succeed. */
 const INVALID_EVENT_STATUSES = new Set([413, 422])
