@@ -94,7 +94,7 @@ it.each<[entryPoint: keyof typeof entryPoints, field: string, input: object, fix
 })
 
 it('sqsEvent rejects a string instead of options', () => {
-  expect(() => sqsEvent([], 'fifo' as never)).toThrow('must be an object, not a string. Valid options: order')
+  expect(() => sqsEvent([], 'fifo' as never)).toThrow('the options of sqsEvent must be an object: { order }')
 })
 
 it('metricBacklogAge rejects options instead of a destination', () => {

@@ -11,28 +11,43 @@ const GUESSES: Readonly<Record<string, RegExp>> = {
 const UNRELATED_NAMES = /^[$_]|^schem(e|as)$/i
 
 /**
- * Rejects names that resemble an option that isn't specified. Other names are allowed because callers pass shared
- * configuration objects and request contexts.
+ * Rejects misspelled options. The messages omit values, which could be secrets.
+ *
+ * @param strictOwner The function or option that takes the options, if it rejects every unknown name with a value.
+ * Otherwise, only names that resemble a missing option are rejected, because services pass shared configuration objects
+ * and request contexts.
  */
-export function checkOptionNames(options: unknown, knownNames: readonly string[]): void {
+export function checkOptionNames(options: unknown, knownNames: readonly string[], strictOwner?: string): void {
   if (typeof options !== 'object' || options === null) {
-    throw new ConfigurationError('options', `options must be an object: { ${knownNames.join(', ')} }`)
+    const subject = strictOwner === undefined ? 'options' : `the options of ${strictOwner}`
+    throw new ConfigurationError('options', `${subject} must be an object: { ${knownNames.join(', ')} }`)
   }
 
-  for (const name of Object.keys(options)) {
+  for (const name of Object.keys(options).filter((key) => !knownNames.includes(key))) {
     const intendedName = knownNames.find((knownName) => resembles(name, knownName) && !(knownName in options))
-    if (intendedName !== undefined) {
-      throw new ConfigurationError(name, `unknown option "${name}". Did you mean ${intendedName}?`)
+    const isRejected = strictOwner === undefined ? intendedName !== undefined : Reflect.get(options, name) !== undefined
+    if (!isRejected) {
+      continue
     }
+
+    const problem =
+      strictOwner === undefined ? `unknown option "${name}"` : `${name} is not a valid option of ${strictOwner}`
+    const fix =
+      intendedName === undefined
+        ? `Remove it. Valid options: ${knownNames.join(', ')}`
+        : `Did you mean ${intendedName}?`
+    throw new ConfigurationError(name, `${problem}. ${fix}`)
   }
 }
 
+const toLetters = (name: string): string => name.replace(/[-_]/g, '').toLowerCase()
+
 function resembles(name: string, knownName: string): boolean {
-  const letters = name.replace(/[-_]/g, '').toLowerCase()
+  const letters = toLetters(name)
   if (UNRELATED_NAMES.test(name)) {
     return false
   }
-  return GUESSES[knownName]?.test(letters) === true || isWithinOneTypo(letters, knownName.toLowerCase())
+  return GUESSES[knownName]?.test(letters) === true || isWithinOneTypo(letters, toLetters(knownName))
 }
 
 /** A typo adds, omits or replaces a letter, or swaps two. A library for this would enlarge every service's bundle. */

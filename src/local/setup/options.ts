@@ -8,9 +8,9 @@ import {
   type Settings,
   wakeUpSettings,
 } from '../../config/settings.js'
+import { checkOptionNames } from '../../client/shared/option-names.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { LocalConfig } from '../config/local-config.js'
-import { checkOptionNames } from '../shared/option-names.js'
 import type { LocalStackOptions } from './contract.js'
 
 const OPTION_NAMES = Object.keys({
@@ -42,8 +42,8 @@ const FUNCTION_SETTINGS: readonly Settings[] = [
 
 /** @throws ConfigurationError if an option of `startLocalStack` is unknown or invalid. */
 export function checkStackOptions(options: LocalStackOptions): void {
-  checkOptionNames('startLocalStack', options, OPTION_NAMES)
-  checkOptionNames('periods', options.periods, ['relay', 'monitor', 'cleanup'])
+  checkOptionNames(options, OPTION_NAMES, 'startLocalStack')
+  checkOptionNames(options.periods ?? {}, ['relay', 'monitor', 'cleanup'], 'periods')
 
   const inbox: unknown = options.inbox ?? 'on'
   if (inbox !== 'on' && inbox !== 'off') {
@@ -67,5 +67,5 @@ export function checkVariableNames(environment: Readonly<Record<string, string>>
     const isInherited = process.env[name] === value
     return name.startsWith('OUTBOX_') && !isSecret && !isInherited
   })
-  checkOptionNames('environment', Object.fromEntries(settingEntries), [...new Set(settingNames)])
+  checkOptionNames(Object.fromEntries(settingEntries), [...new Set(settingNames)], 'environment')
 }
