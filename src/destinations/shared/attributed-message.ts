@@ -1,9 +1,11 @@
 import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
-import type { HeaderMapping } from '../../core/model/header-source.js'
+import type { HeaderMapping, HeaderSource } from '../../core/model/header-source.js'
+import type { Preparation } from '../../core/ports/index.js'
+import { buildFifoIds, isFifo, resolveStandardGroup } from './fifo.js'
 import { mapHeaders, omitNullHeaders } from './mapped-headers.js'
 import { MAX_ATTRIBUTES, OUTSIDE_XML } from './message-limits.js'
 import { createTooLargeFailure, type ByteLimit } from './byte-limit.js'
-import { encodeMessageText, type EncodingFailure } from './message-text.js'
+import { encodeMessageText } from './message-text.js'
 import { findMetadataReplayId, withReplayId } from './replay-id.js'
 import { TRACE_HEADER } from './trace-header.js'
 
@@ -12,32 +14,37 @@ export const UNFILTERABLE = /["\\\t]/
 
 type Attributes = Record<string, { readonly DataType: 'String'; readonly StringValue: string }>
 
-/** The message body and string attributes that SQS and SNS have in common. */
-export interface AttributedMessage {
-  readonly text: string
-  readonly attributes: Readonly<Attributes>
-  /** The size as SQS and SNS calculate it: the body plus each attribute's name, type and value. */
-  readonly bytes: number
-  readonly droppedHeaders: number
-  /** The event's own X-Ray trace header, if it has one. */
-  readonly traceHeader: string | undefined
+/** The fields that have the same name in SQS and SNS batch entries. */
+interface SharedFields {
+  readonly MessageAttributes: Readonly<Attributes>
+  readonly MessageGroupId?: string
+  readonly MessageDeduplicationId?: string
 }
 
-export interface AttributedMessageOptions {
+interface AttributedMessageOptions {
   readonly service: 'SQS' | 'SNS'
-  /** How error messages refer to the destination. */
-  readonly targetLabel: 'the queue' | 'the topic'
-  readonly format: MessageFormat | undefined
-  readonly headers: HeaderMapping | undefined
+  /** The queue URL or topic ARN. */
+  readonly address: string
+  readonly destination: {
+    readonly format?: MessageFormat | undefined
+    readonly headers?: HeaderMapping | undefined
+    readonly messageGroupId?: HeaderSource | undefined
+  }
   readonly source: string
   readonly limit: ByteLimit
 }
 
-/** Encodes an event as a body and attributes, or returns the reason it can't be sent. */
-export function encodeAttributedMessage(
+/**
+ * Encodes an event as an SQS or SNS batch entry, or returns the reason it can't be sent.
+ *
+ * @param toOwnFields Builds the service's own fields from the body and the event's X-Ray trace header.
+ */
+export function prepareAttributed<OwnFields>(
   event: OutboundEvent,
-  { service, targetLabel, format, headers, source, limit }: AttributedMessageOptions,
-): (AttributedMessage & { readonly ok: true }) | EncodingFailure {
+  { service, address, destination, source, limit }: AttributedMessageOptions,
+  toOwnFields: (text: string, traceHeader: string | undefined) => OwnFields,
+): Preparation<OwnFields & SharedFields> {
+  const { format, headers, messageGroupId } = destination
   if (OUTSIDE_XML.test(event.eventType)) {
     return {
       ok: false,
@@ -69,11 +76,21 @@ export function encodeAttributedMessage(
     delete attributes['traceparent']
   }
 
+  // Both services count the body plus each attribute's name, type and value.
   const bytes = Buffer.byteLength(text) + countAttributeBytes(attributes)
   if (bytes > limit.bytes) {
-    return createTooLargeFailure(bytes, limit, targetLabel)
+    return createTooLargeFailure(bytes, limit, service === 'SQS' ? 'the queue' : 'the topic')
   }
-  return { ok: true, text, attributes, bytes, droppedHeaders, traceHeader: encoded.header(TRACE_HEADER) }
+
+  const { groupId, deduplicationId } = buildFifoIds(event)
+  const entry = {
+    ...toOwnFields(text, encoded.header(TRACE_HEADER)),
+    MessageAttributes: attributes,
+    ...(isFifo(address)
+      ? { MessageGroupId: groupId, MessageDeduplicationId: deduplicationId }
+      : resolveStandardGroup(event, messageGroupId)),
+  }
+  return { ok: true, droppedHeaders, message: { eventId: event.id, bytes, entry } }
 }
 
 function toStringAttributes(values: Readonly<Record<string, string | undefined>>): Attributes {

@@ -1,8 +1,8 @@
-import type { EntryResult } from '../../core/model/outcome.js'
-import { toRejectedEntry, type EventFaults } from './classify.js'
+import type { EntryResult, PublishResult } from '../../core/model/outcome.js'
+import { classifyRequestError, toRejectedEntry, type EventFaults } from './classify.js'
 
 /** An SQS or SNS batch response. Empty lists may be omitted. */
-export interface BatchResponse {
+interface BatchResponse {
   readonly Successful?:
     | readonly { readonly Id?: string | undefined; readonly MessageId?: string | undefined }[]
     | undefined
@@ -16,10 +16,24 @@ export interface BatchResponse {
     | undefined
 }
 
+/** Sends an SQS or SNS batch request and returns the result for each entry, or the request's failure. */
+export async function publishBatch<Entry>(
+  faults: EventFaults,
+  messages: readonly { readonly entry: Entry }[],
+  send: (entries: (Entry & { Id: string })[]) => Promise<BatchResponse>,
+): Promise<PublishResult> {
+  const entries = messages.map(({ entry }, index) => ({ ...entry, Id: toBatchEntryId(index) }))
+  try {
+    return { kind: 'answered', entries: matchResultsById(faults, await send(entries), messages.length) }
+  } catch (error) {
+    return classifyRequestError(faults, error, messages.length)
+  }
+}
+
 /**
  * Uses the index as the batch entry ID because event IDs aren't guaranteed to be short enough or unique within a batch.
  */
-export function toBatchEntryId(index: number): string {
+function toBatchEntryId(index: number): string {
   return String(index)
 }
 
@@ -27,7 +41,7 @@ export function toBatchEntryId(index: number): string {
  * Matches results to entries by ID. An entry in neither list is `missing`. An entry in both lists is treated as
  * rejected because a duplicate is better than a lost event.
  */
-export function matchResultsById(faults: EventFaults, response: BatchResponse, entryCount: number): EntryResult[] {
+function matchResultsById(faults: EventFaults, response: BatchResponse, entryCount: number): EntryResult[] {
   const resultsById = new Map<string | undefined, EntryResult>()
   for (const { Id, MessageId } of response.Successful ?? []) {
     resultsById.set(Id, { kind: 'accepted', messageId: MessageId ?? '' })

@@ -2,7 +2,7 @@ import { SNSClient, type SNSClientConfig, GetTopicAttributesCommand, PublishBatc
 import { LIMIT_SOURCE } from '../../core/model/stored-texts.js'
 import type { Publisher } from '../../core/ports/index.js'
 import { toRegionOption } from '../shared/arn.js'
-import { matchResultsById, toBatchEntryId } from '../shared/batch-results.js'
+import { publishBatch } from '../shared/batch-results.js'
 import {
   parseBytes,
   SIZE_ATTRIBUTE,
@@ -12,7 +12,7 @@ import {
   settingLimit,
   smallestLimit,
 } from '../shared/byte-limit.js'
-import { type EventFaults, classifyRequestError } from '../shared/classify.js'
+import type { EventFaults } from '../shared/classify.js'
 import { withBodyDeadline } from '../shared/body-deadline.js'
 import { withBodyRelease } from '../shared/body-release.js'
 import { buildSdkClientDefaults, type ClientSettings } from '../shared/client-defaults.js'
@@ -109,16 +109,9 @@ export function createSnsPublisher({
     resource: destination.topicArn,
     limits: toRequestLimits(MAX_ENTRIES, limit),
     prepare: (event) => encodeEntry(event, destination, source, limit),
-    publish: async (messages) => {
-      const PublishBatchRequestEntries = messages.map(({ entry }, index) => ({ ...entry, Id: toBatchEntryId(index) }))
-      try {
-        const response = await client.send(
-          new PublishBatchCommand({ TopicArn: destination.topicArn, PublishBatchRequestEntries }),
-        )
-        return { kind: 'answered', entries: matchResultsById(SNS_EVENT_FAULTS, response, messages.length) }
-      } catch (error) {
-        return classifyRequestError(SNS_EVENT_FAULTS, error, messages.length)
-      }
-    },
+    publish: (messages) =>
+      publishBatch(SNS_EVENT_FAULTS, messages, (entries) =>
+        client.send(new PublishBatchCommand({ TopicArn: destination.topicArn, PublishBatchRequestEntries: entries })),
+      ),
   }
 }

@@ -2,9 +2,8 @@ import type { SendMessageBatchRequestEntry } from '@aws-sdk/client-sqs'
 import type { SqsDestination } from './kind.js'
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
-import { encodeAttributedMessage } from '../shared/attributed-message.js'
+import { prepareAttributed } from '../shared/attributed-message.js'
 import type { ByteLimit } from '../shared/byte-limit.js'
-import { buildFifoIds, isFifo, resolveStandardGroup } from '../shared/fifo.js'
 import { sanitizeTraceHeader } from '../shared/trace-header.js'
 
 /** A batch entry. `Id` is assigned later from the entry's position in the request. */
@@ -17,33 +16,11 @@ export function encodeEntry(
   source: string,
   limit: ByteLimit,
 ): Preparation<SqsEntry> {
-  const message = encodeAttributedMessage(event, {
-    service: 'SQS',
-    targetLabel: 'the queue',
-    format: destination.format,
-    headers: destination.headers,
-    source,
-    limit,
-  })
-  if (!message.ok) {
-    return message
-  }
-
-  const { groupId, deduplicationId } = buildFifoIds(event)
-  const entry = {
-    MessageBody: message.text,
-    MessageAttributes: message.attributes,
-    ...toSystemAttributes(sanitizeTraceHeader(message.traceHeader)),
-    ...(isFifo(destination.queueUrl)
-      ? { MessageGroupId: groupId, MessageDeduplicationId: deduplicationId }
-      : resolveStandardGroup(event, destination.messageGroupId)),
-  }
-
-  return {
-    ok: true,
-    droppedHeaders: message.droppedHeaders,
-    message: { eventId: event.id, bytes: message.bytes, entry },
-  }
+  const options = { service: 'SQS', address: destination.queueUrl, destination, source, limit } as const
+  return prepareAttributed(event, options, (text, traceHeader) => ({
+    MessageBody: text,
+    ...toSystemAttributes(sanitizeTraceHeader(traceHeader)),
+  }))
 }
 
 /** System attributes don't count toward the message size. */
