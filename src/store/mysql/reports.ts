@@ -1,5 +1,6 @@
 import { mysqlRoutines } from '../shared/generated.js'
 import type { Engine } from '../shared/engine-port.js'
+import { buildEventReports } from '../shared/event-reports.js'
 import { buildBlockedCountSql } from '../shared/search.js'
 import { quotedSchema, routine } from './sql-name.js'
 import { dialect } from './dialect.js'
@@ -120,61 +121,7 @@ export const reports: Engine['reports'] = {
       `, s.seq, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', o.created_at) AS created_at_us`,
     ),
 
-  event: (schema, id) => ({
-    sql: `SELECT
-        e.event_type,
-        e.event_version,
-        e.aggregate_type,
-        e.aggregate_id,
-        e.ordering_key,
-        e.headers,
-        OCTET_LENGTH(e.payload) AS payload_bytes,
-        ${milliseconds('e.created_at', 'created_at_ms')}
-      FROM ${quotedSchema(schema)}.events e
-      WHERE e.id = :id`,
-    parameters: { id },
-    repeatable: true,
-  }),
-
-  history: (schema, id) => ({
-    sql: `SELECT ${milliseconds('h.at', 'at_ms')}, h.*
-      FROM (
-        SELECT
-          r.at,
-          r.outcome AS what,
-          r.destination,
-          r.attempts,
-          r.broker_message_id,
-          r.error_code,
-          r.error,
-          r.replay_id,
-          NULL AS actor,
-          NULL AS reason,
-          NULL AS sent_to,
-          NULL AS selected_status
-        FROM ${quotedSchema(schema)}.receipts r
-        WHERE r.event_id = :id
-        UNION ALL
-        SELECT
-          a.at,
-          a.action,
-          NULLIF(t.destination, ''),
-          NULL,
-          NULL,
-          NULL,
-          NULL,
-          a.filter ->> '$.replayId',
-          a.actor,
-          a.reason,
-          a.filter ->> '$.to',
-          a.filter ->> '$.status'
-        FROM ${dialect.auditedEvents(quotedSchema(schema))}
-        WHERE t.event_id = :id
-      ) h
-      ORDER BY h.at, h.destination`,
-    parameters: { id },
-    repeatable: true,
-  }),
+  ...buildEventReports(dialect, quotedSchema),
 
   health: (schema) => ({
     sql: `SELECT d.*
