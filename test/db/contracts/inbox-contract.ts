@@ -153,6 +153,16 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await count('inbox')).toBe(0)
     })
 
+    test("is told that DataApiUser doesn't grant the unnamed inbox", async () => {
+      await runAsOwner(`REVOKE SELECT, INSERT ON ${schema}.inbox FROM ${user}`)
+      const inbox = openInbox({ consumer: 'stock', ownsUnnamedInbox: true })
+
+      await expect(tryHandle(inbox, 'a')).rejects.toThrow(
+        /\.inbox is missing.*DataApiUser does not grant access for ownsUnnamedInbox.*grant SELECT and INSERT/,
+      )
+      expect(await count('inbox_events')).toBe(0)
+    })
+
     test('skips a record that plain SQL added to the unnamed inbox without a column list', async () => {
       await transaction(async (tx) =>
         tx.query(`INSERT INTO ${schema}.inbox VALUES ('a', '', ${isMysql ? "''," : ''} now())`, []),
