@@ -23,7 +23,7 @@ export function buildCommitProof(trace: TransactionTrace, schema: string): Commi
  * Builds a single-row `INSERT ... VALUES`, which is much faster to parse and plan than the batch statement but fails if
  * retried. Returns undefined if the event needs the batch statement's conflict handling or timestamp conversion.
  */
-export function plainInsert(event: NewEventRow, quotedSchema: string): SqlStatement | undefined {
+export function plainInsert(event: NewEventRow, engine: EngineName, schema: string): SqlStatement | undefined {
   if (event.idempotencyKey !== undefined || event.availableAt !== undefined) {
     return undefined
   }
@@ -32,8 +32,11 @@ export function plainInsert(event: NewEventRow, quotedSchema: string): SqlStatem
     (entry): entry is [string, string | number] => entry[1] !== undefined,
   )
   const names = columnValues.map(([name]) => name)
+  // Some libraries, such as Prisma, declare a string as text, which PostgreSQL doesn't convert to a UUID implicitly.
+  const values = names.map((name) => (name === 'id' && engine === 'postgres' ? 'CAST(:id AS uuid)' : `:${name}`))
+
   return {
-    sql: `INSERT INTO ${quotedSchema}.events (${names.join(', ')}) VALUES (:${names.join(', :')})`,
+    sql: `INSERT INTO ${writingOn[engine].quotedSchema(schema)}.events (${names.join(', ')}) VALUES (${values.join(', ')})`,
     parameters: Object.fromEntries(columnValues),
     repeatable: false,
   }

@@ -2,14 +2,7 @@
 import { sql as drizzleSql } from 'drizzle-orm'
 import { drizzle as drizzleOnMysql2 } from 'drizzle-orm/mysql2'
 import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres'
-import {
-  CompiledQuery,
-  Kysely,
-  MysqlDialect,
-  PostgresDialect,
-  SingleConnectionProvider,
-  sql as kyselySql,
-} from 'kysely'
+import { Kysely, MysqlDialect, PostgresDialect, SingleConnectionProvider, sql as kyselySql } from 'kysely'
 import mysql from 'mysql2'
 import pg from 'pg'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -66,9 +59,8 @@ const consumer = 'plans'
 const drizzle = (
   isMysql ? drizzleOnMysql2(mysqlPool.promise()) : drizzleOnPg(pgPool)
 ) as onDrizzle.DrizzleDatabase<never>
-const kysely = new Kysely<object>({
-  dialect: isMysql ? new MysqlDialect({ pool: mysqlPool }) : new PostgresDialect({ pool: pgPool }),
-})
+const dialect = isMysql ? new MysqlDialect({ pool: mysqlPool }) : new PostgresDialect({ pool: pgPool })
+const kysely = new Kysely<object>({ dialect })
 
 const driver: Library = {
   createOutbox: onDriver.createOutbox,
@@ -176,6 +168,29 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
     })
   })
 
+  test("a database error doesn't reveal a single event's values", async () => {
+    const outbox = library.createOutbox({ schema: 'elsewhere' })
+    const event = buildEvent({ orderingKey: 'private', headers: { tenant: 'private' }, payload: { name: 'private' } })
+
+    const printed = await library.transaction((tx) => outbox.write(tx, [event])).catch(printError)
+
+    expect(printed).toContain('elsewhere')
+    expect(printed).not.toContain('private')
+  })
+
+  test('one event without an idempotency key is written with a plain INSERT', async () => {
+    const query = vi.spyOn(
+      findOwner((isMysql ? mysql.Connection : pg.Client).prototype as Connection, 'query'),
+      'query',
+    )
+    onTestFinished(() => query.mockRestore())
+
+    await library.transaction((tx) => library.createOutbox().write(tx, [buildEvent()]))
+
+    expect(JSON.stringify(query.mock.calls.map(([statement]) => statement))).toMatch(/\.events \([\w, ]+\) VALUES/)
+    expect(await listStored()).toEqual(['event'])
+  })
+
   test("an invalid write that isn't awaited makes the commit throw", async () => {
     const outbox = library.createOutbox()
     await library.transaction((tx) => outbox.write(tx, []))
@@ -245,12 +260,13 @@ function withoutStatus(library: Library): Library {
 const inOldKyselyTransaction: Library['transaction'] = (work) =>
   kysely.getExecutor().provideConnection(async (connection) => {
     const executor = kysely.getExecutor().withConnectionProvider(new SingleConnectionProvider(connection))
+    const kyselyDriver = dialect.createDriver()
     try {
-      await connection.executeQuery(CompiledQuery.raw('begin'))
+      await kyselyDriver.beginTransaction(connection, {})
       await work({ isTransaction: true, getExecutor: () => executor } as never)
-      await connection.executeQuery(CompiledQuery.raw('commit'))
+      await kyselyDriver.commitTransaction(connection)
     } catch (error) {
-      await connection.executeQuery(CompiledQuery.raw('rollback'))
+      await kyselyDriver.rollbackTransaction(connection)
       throw error
     }
   })
@@ -260,78 +276,125 @@ const olderLibraries = Object.entries(libraries).map(([name, library]): [string,
   name === 'Kysely' ? { ...library, transaction: inOldKyselyTransaction } : withoutStatus(library),
 ])
 
-describe.each([...Object.entries(libraries), ...olderLibraries])('a running write with %s', (_, library) => {
-  const createUsedOutbox = async (schema?: string): Promise<Outbox<never>> => {
-    const outbox = library.createOutbox({ schema })
-    await library.transaction((tx) => outbox.write(tx, [])).catch(ignore)
-    return outbox
-  }
-
-  /** Rolls back after `count` statements while `write` is running and another request is waiting for the connection. */
-  async function overtake(write: (tx: never) => Promise<unknown>, count: number): Promise<void> {
-    const decline = async (tx: never): Promise<never> => {
-      for (let index = 0; index < count; index++) {
-        await library.send(tx, 'SELECT 1')
-      }
-      throw new Error('declined')
-    }
-    let failedWrite: Promise<unknown> | undefined
-
-    const declined = library.transaction((tx) => Promise.all([(failedWrite = write(tx)), decline(tx)])).catch(ignore)
-    await library.transaction(async (tx) => {
-      await failedWrite?.catch(ignore)
-      await library.send(tx, insertMark('change'))
-      await library.createOutbox().write(tx, [buildEvent()])
-    })
-    await declined
-  }
-
-  describe.each(FAILURES)('that fails because of $failure', ({ fields, schema }) => {
-    test.for([0, 1, 2])('spares a waiting request if a rollback overtakes it after %i statements', async (count) => {
-      const outbox = await createUsedOutbox(schema)
-
-      await overtake((tx) => outbox.write(tx, [buildEvent(fields)]), count)
-
-      expect(await listStored()).toEqual(['change', 'event'])
-    })
-  })
-
-  test('spares a waiting request if a rollback overtakes an invalid first write', async () => {
-    await overtake((tx) => library.createOutbox().write(tx, [buildEvent({ eventType: '' })]), 0)
-
-    expect(await listStored()).toEqual(['change', 'event'])
-  })
-
-  test('makes the commit throw if it fails among concurrent writes', async () => {
-    const outbox = await createUsedOutbox()
-    const events = [buildEvent(), buildEvent({ idempotencyKey: EXISTING_KEY }), buildEvent()]
-
-    const result = library.transaction((tx) => Promise.allSettled(events.map((event) => outbox.write(tx, [event]))))
-
-    expect(await result.catch(printError)).toContain(FAILED_WRITE)
-    expect(await listStored()).toEqual([])
-  })
-
-  test('leaves the connection as it was after concurrent writes', async () => {
-    const outbox = await createUsedOutbox()
-    const listMembers = async (): Promise<unknown[]> => {
-      const client = await connect()
-      client.release()
-      const kyselyConnection = await kysely.getExecutor().provideConnection((found) => Promise.resolve(found))
-      const connection = (isMysql ? Reflect.get(client, 'connection') : client) as object
-      return [connection, kyselyConnection].flatMap((target) => [
-        Object.getOwnPropertySymbols(target),
-        ...['query', 'execute', 'executeQuery'].map((name) => Object.getOwnPropertyDescriptor(target, name)),
-      ])
-    }
-    const before = await listMembers()
-
-    await library.transaction((tx) => Promise.all([1, 2, 3].map(() => outbox.write(tx, [buildEvent()]))))
-
-    expect(await listMembers()).toEqual(before)
-    expect(await listStored()).toEqual(['event', 'event', 'event'])
-  })
+const wrap = (target: Pick<Connection, 'query'>) => ({
+  query: (sql: string, values: unknown[]) => target.query(sql, values),
 })
+const wrapper: Library = {
+  ...driver,
+  createOutbox(options) {
+    const outbox = onSql.createOutbox(options)
+    return { write: (tx, events) => outbox.write(wrap(tx), events) }
+  },
+}
+// On MySQL, a wrapper's commit can't be prevented.
+const wrappers: [string, Library][] = isMysql ? [] : [['a wrapper', wrapper]]
+
+describe.each([...Object.entries(libraries), ...olderLibraries, ...wrappers])(
+  'a running write with %s',
+  (name, library) => {
+    const createUsedOutbox = async (schema?: string): Promise<Outbox<never>> => {
+      const outbox = library.createOutbox({ schema })
+      await library.transaction((tx) => outbox.write(tx, [])).catch(ignore)
+      return outbox
+    }
+
+    /** Rolls back after `count` statements while `write` is running and another request is waiting for the connection. */
+    async function overtake(write: (tx: never) => Promise<unknown>, count: number): Promise<void> {
+      const decline = async (tx: never): Promise<never> => {
+        for (let index = 0; index < count; index++) {
+          await library.send(tx, 'SELECT 1')
+        }
+        throw new Error('declined')
+      }
+      let failedWrite: Promise<unknown> | undefined
+
+      const declined = library.transaction((tx) => Promise.all([(failedWrite = write(tx)), decline(tx)])).catch(ignore)
+      await library.transaction(async (tx) => {
+        await failedWrite?.catch(ignore)
+        await library.send(tx, insertMark('change'))
+        await library.createOutbox().write(tx, [buildEvent()])
+      })
+      await declined
+    }
+
+    describe.each(FAILURES)('that fails because of $failure', ({ fields, schema }) => {
+      test.for([0, 1, 2])('spares a waiting request if a rollback overtakes it after %i statements', async (count) => {
+        const outbox = await createUsedOutbox(schema)
+
+        await overtake((tx) => outbox.write(tx, [buildEvent(fields)]), count)
+
+        expect(await listStored()).toEqual(['change', 'event'])
+      })
+
+      test.for([1, 2, 4])(
+        'spares a waiting request if it is queued behind %i statements at the rollback',
+        async (count) => {
+          const outbox = await createUsedOutbox(schema)
+
+          await overtake((tx) => {
+            for (let index = 0; index < count; index++) {
+              library.send(tx, 'SELECT 1').catch(ignore)
+            }
+            return outbox.write(tx, [buildEvent(fields)])
+          }, 0)
+
+          expect(await listStored()).toEqual(['change', 'event'])
+        },
+      )
+
+      test.for([0, 1])(
+        'spares a waiting request if a rollback overtakes a first write after %i statements',
+        async (count) => {
+          await overtake((tx) => library.createOutbox({ schema }).write(tx, [buildEvent(fields)]), count)
+
+          expect(await listStored()).toEqual(['change', 'event'])
+        },
+      )
+    })
+
+    // These send other statements before the insert, or queue it, which gives a rollback time to overtake it.
+    test.runIf(/wrapper|Kysely/.test(name)).for([0, 1, 2])(
+      'stores no event if a rollback overtakes a valid write after %i statements',
+      async (count) => {
+        const outbox = await createUsedOutbox()
+
+        await overtake((tx) => outbox.write(tx, [buildEvent({ idempotencyKey: crypto.randomUUID() })]), count)
+
+        expect(await listStored()).toEqual(['change', 'event'])
+      },
+    )
+
+    test('makes the commit throw if it fails among concurrent writes', async () => {
+      const outbox = await createUsedOutbox()
+      const events = [buildEvent(), buildEvent({ idempotencyKey: EXISTING_KEY }), buildEvent()]
+
+      const result = library.transaction((tx) => Promise.allSettled(events.map((event) => outbox.write(tx, [event]))))
+
+      expect(await result.catch(printError)).toContain(FAILED_WRITE)
+      expect(await listStored()).toEqual([])
+    })
+
+    test('leaves the connection as it was after concurrent writes', async () => {
+      const outbox = await createUsedOutbox()
+      const listMembers = async (): Promise<unknown[]> => {
+        const client = await connect()
+        client.release()
+        const kyselyConnection = await kysely.getExecutor().provideConnection((found) => Promise.resolve(found))
+        const connection = (isMysql ? Reflect.get(client, 'connection') : client) as object
+        return [connection, kyselyConnection].flatMap((target) => [
+          Object.getOwnPropertySymbols(target),
+          ...['query', 'execute', 'executeQuery'].map((name) => Object.getOwnPropertyDescriptor(target, name)),
+        ])
+      }
+      const before = await listMembers()
+
+      await library.transaction((tx) => Promise.all([1, 2, 3].map(() => outbox.write(tx, [buildEvent()]))))
+
+      expect(await listMembers()).toEqual(before)
+      expect(await listStored()).toEqual(['event', 'event', 'event'])
+    })
+  },
+)
 
 /** Returns the prototype that defines a method. mysql2's pooled and plain connections share only a base class. */
 function findOwner<Value extends object>(value: Value, method: string): Value {
@@ -404,10 +467,6 @@ describe("the driver's connection after a failed write", () => {
 })
 
 describe('a wrapper that hides its connection', () => {
-  const wrap = (target: Pick<Connection, 'query'>) => ({
-    query: (sql: string, values: unknown[]) => target.query(sql, values),
-  })
-
   test('is rejected if it sends its statements to a pool', async () => {
     const written = onSql.createOutbox().write(wrap(pool), [buildEvent()])
 
@@ -415,10 +474,13 @@ describe('a wrapper that hides its connection', () => {
     expect(await listStored()).toEqual([])
   })
 
-  test('is accepted in a transaction', async () => {
-    await inTransaction((tx) => onSql.createOutbox().write(wrap(tx), [buildEvent()]))
+  test('is accepted in a transaction, both before and after its first change', async () => {
+    await inTransaction(async (tx) => {
+      await onSql.createOutbox().write(wrap(tx), [buildEvent()])
+      await onSql.createOutbox().write(wrap(tx), [buildEvent()])
+    })
 
-    expect(await listStored()).toEqual(['event'])
+    expect(await listStored()).toEqual(['event', 'event'])
   })
 
   test.runIf(!isMysql)('fails the commit if query_timeout drops the statements of a write', async () => {

@@ -170,6 +170,25 @@ describeDriver('postgres.js', server.db, postgresJsDriver(postgresJs), {
   },
 })
 
+test.for([
+  { prepare: true, expected: 1 },
+  { prepare: false, expected: 0 },
+])(
+  'postgres.js with prepare: $prepare keeps $expected prepared statements for writes',
+  async ({ prepare, expected }) => {
+    const sql = postgres(url, { max: 1, prepare })
+    onTestFinished(() => sql.end())
+    const outbox = onSql.createOutbox()
+
+    // Each failed write declares a cursor with a new name.
+    for (const eventType of ['A', '', 'B', '']) {
+      await sql.begin((tx) => outbox.write(tx, [{ eventType, payload: {} }])).catch(() => undefined)
+    }
+
+    expect(await sql.unsafe("SELECT 1 FROM pg_prepared_statements WHERE statement ~ 'outbox'")).toHaveLength(expected)
+  },
+)
+
 const onDrizzle = (driverPool: pg.Pool) => drizzleDriver(drizzle(driverPool))
 describeDriver('Drizzle with pg', server.db, onDrizzle(pool), {
   rowOptions: buildDriverVariants(changedPools, onDrizzle),

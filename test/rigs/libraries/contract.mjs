@@ -2,6 +2,7 @@
 // line of JSON. run.ts then counts the effects and events independently of the library under test.
 import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
 import { openLibrary } from './adapters.mjs'
 
 const [adapter, version] = process.argv.slice(2)
@@ -100,6 +101,27 @@ const checks = {
       ({ code }) => code === 'DuplicateEvent',
     )
     return { effects: 1, events: 1 }
+  },
+  // One event without an idempotency key uses a plain INSERT, which binds each column separately.
+  async 'write-plain'(t) {
+    await t.begin((tx) => t.createOutbox().write(tx, [t.plainEvent]))
+    return { events: 1 }
+  },
+  async 'write-error-hides-values'(t) {
+    const outbox = t.createOutbox({ schema: 'elsewhere' })
+    const payload = JSON.stringify(t.plainEvent.payload)
+    const secrets = ['private', Buffer.from(payload).toString('base64')]
+
+    for (const events of [[t.plainEvent], [t.plainEvent, t.plainEvent]]) {
+      await expectError(
+        () => t.begin((tx) => outbox.write(tx, events)),
+        (error) => {
+          const printed = inspect(error, { depth: 9 })
+          return printed.includes('elsewhere') && !secrets.some((secret) => printed.includes(secret))
+        },
+      )
+    }
+    return {}
   },
   async 'write-error-caught'(t) {
     const error = await captureError(() => t.begin((tx) => t.add(tx).then(() => captureError(() => t.failWrite(tx)))))
@@ -223,10 +245,23 @@ async function runCheck(check, id) {
   const inbox = createInbox({ consumer: 'contract', database })
   const add = async (tx) => await run(tx, `INSERT INTO effects (id) VALUES ('${id}')`)
   const write = (tx, options) =>
-    createOutbox().write(tx, [{ eventType: 'Tried', idempotencyKey: id, payload: { text: "? $1 ' ü" } }], options)
+    createOutbox().write(
+      tx,
+      [{ eventType: 'Tried', aggregateId: id, idempotencyKey: id, payload: { text: "? $1 ' ü" } }],
+      options,
+    )
   const failWrite = (tx) => createOutbox().write(tx, [{ eventType: '', payload: {} }])
+  const plainEvent = {
+    eventType: 'Tried',
+    eventVersion: 2,
+    aggregateId: id,
+    orderingKey: 'private-key',
+    headers: { tenant: 'private' },
+    payload: { text: "private ? $1 ' \\ ü" },
+  }
 
-  const expected = await check({ id, database, begin, run, nest, createInbox, inbox, add, write, failWrite })
+  const library = { database, begin, run, nest, createInbox, createOutbox }
+  const expected = await check({ ...library, id, inbox, add, write, failWrite, plainEvent })
   // Both connections of the pool must be usable at the same time again.
   const both = inbox.handle(randomUUID(), () => inbox.handle(randomUUID(), () => Promise.resolve()))
   const error = await Promise.race([both.then(() => undefined), sleep(10_000, 'the pool has lost a connection')])

@@ -85,7 +85,7 @@ export const libraries: readonly Library[] = [
     gaps: [
       // Prisma hides its connection, so we can't stop the commit after a failed write.
       { versions: '*', engine: 'mysql', checks: ['write-error-caught'] },
-      // Prisma 6 never releases the connection of a commit that fails.
+      // Prisma 6 never releases the connection of a commit that fails, even for a deferred constraint.
       { versions: '6', engine: 'postgres', checks: ['write-error-caught'], error: 'the pool has lost a connection' },
     ],
     runsPlans: true,

@@ -120,7 +120,7 @@ async function tryVersion(library: Library, version: string, cwd: string, databa
     }
 
     const effects = await database.count(`effects WHERE id = '${id}'`)
-    const events = await database.count(`outbox.events WHERE idempotency_key = '${id}'`)
+    const events = await database.count(`outbox.events WHERE aggregate_id = '${id}'`)
     const hasExtraEffect = gap !== undefined && gap.error === undefined
     const [actualCounts, expectedCounts] = [
       [effects, events],

@@ -10,6 +10,9 @@ test('writing one event runs a single parameterized INSERT', async () => {
   ])
 
   expect(query.mock.calls).toEqual([
-    ['INSERT INTO "outbox".events (id, event_type, payload) VALUES ($1, $2, $3)', [id, "it's :id", '{"n":1}']],
+    [
+      'INSERT INTO "outbox".events (id, event_type, payload) VALUES (CAST($1 AS uuid), $2, $3)',
+      [id, "it's :id", '{"n":1}'],
+    ],
   ])
 })
