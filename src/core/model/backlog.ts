@@ -73,3 +73,6 @@ export interface Backlog {
   /** The number of ordering keys blocked by a failed event. */
   readonly blockedKeys: number
 }
+
+/** The period over which a destination's current write and delivery rates are measured. */
+export const secondsForCurrentRates = 10

@@ -29,6 +29,15 @@ export function getMaxIdleMs({ schedule }: DeliveryState): number | undefined {
   return schedule?.profile === 'on-demand' ? 1000 * schedule.tickSeconds + TICK_DELAY_MS : undefined
 }
 
+/** Returns how long due events can wait for a healthy relay to start if nothing rings it. */
+export function getMaxStartDelayMs(state: DeliveryState): number {
+  const { profile, tickSeconds } = resolveRelaySchedule(state)
+  if (profile === 'continuous') {
+    return 0
+  }
+  return (profile === 'on-demand' ? WAKE_UP_INTERVAL_MS : 1000 * tickSeconds) + START_DELAY_MS
+}
+
 /**
  * Uses heartbeats to check that relay runs are starting and finishing. Returns null if they are.
  *

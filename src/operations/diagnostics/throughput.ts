@@ -1,4 +1,4 @@
-import { areCountsLimited, type Backlog, isBacklogDeep } from '../../core/model/backlog.js'
+import { areCountsLimited, type Backlog, isBacklogDeep, secondsForCurrentRates } from '../../core/model/backlog.js'
 import type { DestinationTraffic } from '../../store/monitor/traffic.js'
 import type { DeliveryState } from './delivery-state.js'
 
@@ -50,15 +50,26 @@ export function computeThroughput(
   }
 }
 
-/** Returns the throughput of each destination that is configured or has had traffic. */
-export function computeDestinationThroughputs({
-  traffic,
-  destinations,
-  causes,
-  nowMs,
-}: DeliveryState): readonly DestinationThroughput[] {
-  const partial = areCountsLimited(destinations) && ({ isPartial: true } as const)
+/** Returns each destination's traffic. Just after a resume, the current delivery rate excludes the paused time. */
+export function listTraffic({ traffic, resumes, nowMs }: DeliveryState): readonly DestinationTraffic[] {
   return traffic.destinations.map((rates) => {
+    const resume = resumes?.find(({ destination }) => destination === rates.destination)
+    const windowMs = 1000 * secondsForCurrentRates
+    if (resume === undefined || nowMs - resume.atMs >= windowMs) {
+      return rates
+    }
+
+    const pausedMs = resume.atMs - Math.max(resume.pausedAtMs, nowMs - windowMs)
+    const deliveredPerMinute = (rates.current.deliveredPerMinute * windowMs) / Math.max(1000, windowMs - pausedMs)
+    return { ...rates, current: { ...rates.current, deliveredPerMinute } }
+  })
+}
+
+/** Returns the throughput of each destination that is configured or has had traffic. */
+export function computeDestinationThroughputs(state: DeliveryState): readonly DestinationThroughput[] {
+  const { destinations, causes, nowMs } = state
+  const partial = areCountsLimited(destinations) && ({ isPartial: true } as const)
+  return listTraffic(state).map((rates) => {
     const { destination } = rates
     const destinationCauses = causes.filter((cause) => cause.destination === destination)
     if (!destinationCauses.some(({ failed, behind }) => failed && behind > 0)) {

@@ -850,3 +850,105 @@ test('outbox status warns that later events overtake unrouted events only if tho
   expect(unrouted(['', 'k'])).toContain('later events with the same ordering key are delivered first')
   expect(unrouted(['', ''])).not.toContain('delivered first')
 })
+
+describe('a backlog after a ten-minute pause', () => {
+  interface Scenario {
+    readonly resumedSecondsAgo: number
+    /** The current rates per minute. */
+    readonly written: number
+    readonly delivered: number
+    /** The deliveries in each recent minute, oldest first. */
+    readonly minutes: readonly number[]
+    /** Defaults to the age of an event from the start of the pause. */
+    readonly ageSeconds?: number
+    readonly state?: Partial<DeliveryState>
+  }
+
+  function findProblemsAfterResume(scenario: Scenario): string[] {
+    const { resumedSecondsAgo, written, delivered, minutes, ageSeconds = 600 + resumedSecondsAgo, state } = scenario
+    const atMs = nowMs - 1000 * resumedSecondsAgo
+    const rates = traffic(written, delivered)
+
+    return findProblems({
+      destinations: [{ ...healthyBacklog, due: 3000, ageSeconds }],
+      causes: [{ ...cause, events: 3000, oldestMs: nowMs - 1000 * ageSeconds }],
+      resumes: [{ destination: 'orders', atMs, pausedAtMs: atMs - 600_000 }],
+      traffic: { ...rates, destinations: [{ ...rates.destinations[0]!, deliveredByMinute: minutes }] },
+      ...state,
+    })
+  }
+
+  const idle = { written: 300, delivered: 0, minutes: [0, 0, 0] }
+  const draining = { written: 300, delivered: 600, minutes: [600, 600, 600] }
+  const drain = { schedule: { profile: 'drain', tickSeconds: 300 } } as const
+  const onDemand = {
+    schedule: { profile: 'on-demand', tickSeconds: 86_400 },
+    life: { relay: buildPass(HOUR_MS), cleanup: buildPass(HOUR_MS) },
+  } as const
+
+  test('has an estimate that ignores the paused part of the last ten seconds', () => {
+    // 100 deliveries in the second since the resume are 6,000 per minute, and 3,000 / (6,000 - 1,500) is 40 seconds.
+    expect(findProblemsAfterResume({ resumedSecondsAgo: 1, written: 1500, delivered: 600, minutes: [100] })).toEqual([
+      `overdue problem: "orders" is catching up after a pause
+- 3000 events are waiting, the oldest for 10 minutes
+- it was resumed 1 second ago
+- 6000 events are delivered per minute, and 1500 are written
+It recovers automatically: the backlog will clear in about 40 seconds`,
+    ])
+  })
+
+  test.each<[string, Scenario]>([
+    ['nothing has been delivered in the first seconds', { ...idle, resumedSecondsAgo: 5 }],
+    ['it is shrinking', { ...draining, resumedSecondsAgo: 200 }],
+    [
+      'the relay is at its limit',
+      { ...draining, resumedSecondsAgo: 200, state: { loads: buildLoads({ cpuPercent: 99 }) } },
+    ],
+    ['the rate dips between two runs', { ...draining, delivered: 60, resumedSecondsAgo: 200 }],
+    ['only events from after the resume remain', { ...draining, resumedSecondsAgo: 400, ageSeconds: 100 }],
+    ['the next scheduled run is not due yet', { ...idle, resumedSecondsAgo: 200, state: drain }],
+    [
+      'the scheduled run has just begun',
+      { written: 300, delivered: 60, minutes: [0, 0, 10], resumedSecondsAgo: 200, state: drain },
+    ],
+    ['the monitor has yet to invoke the relay', { ...idle, resumedSecondsAgo: 100, state: onDemand }],
+    [
+      'most events have one type',
+      {
+        ...draining,
+        resumedSecondsAgo: 200,
+        state: { floods: [{ destination: 'orders', eventType: 'Paid', percent: 99 }] },
+      },
+    ],
+  ])('is catching up, with no other advice, if %s', (_, scenario) => {
+    expect(findProblemsAfterResume(scenario)).toEqual([
+      expect.stringMatching(
+        /^.* is catching up after a pause\n.* are waiting.*\n- it was resumed.*\n(.* per minute.*\n)?It recovers automatically: .*$/,
+      ),
+    ])
+  })
+
+  test.each<[string, Scenario, string]>([
+    ['nothing is delivered for a minute', { ...idle, resumedSecondsAgo: 61 }, 'none has sent anything'],
+    ['deliveries stop', { ...idle, minutes: [600, 600, 0], resumedSecondsAgo: 200 }, 'none has sent anything'],
+    ['it grows', { ...draining, written: 900, resumedSecondsAgo: 61 }, 'is growing'],
+    [
+      'it grows during a scheduled run',
+      { ...draining, written: 900, resumedSecondsAgo: 200, state: drain },
+      'is growing',
+    ],
+    ['it is steady', { ...draining, written: 590, resumedSecondsAgo: 200 }, 'events are late'],
+    ['it comes from a later burst', { ...draining, resumedSecondsAgo: 3600, ageSeconds: 100 }, 'events are late'],
+    ['the scheduled run delivers nothing', { ...idle, resumedSecondsAgo: 500, state: drain }, 'none has sent anything'],
+    [
+      'nothing invokes the relay',
+      { ...idle, resumedSecondsAgo: 300, state: onDemand },
+      'nothing has invoked the relay',
+    ],
+  ])('requires action if %s', (_, scenario, text) => {
+    const [problem] = findProblemsAfterResume(scenario)
+
+    expect(problem).toContain(text)
+    expect(problem).toContain('Action required')
+  })
+})
