@@ -51,7 +51,7 @@ export function renderThirdParty(packages) {
   return [
     '# Third-party software in this package',
     '',
-    'The handlers (`dist/lambdas`), the local stack (`dist/local`), the span exporter (`otlp-sdk.js`), the configuration file parser (`jsonc-package.js`) and the web console (`dist/console`) contain code from these packages.',
+    'The handlers (`dist/lambdas`), the local stack (`dist/local`), the span exporter (`otlp-sdk.js`), the configuration file parser (`bundled-packages.js`) and the web console (`dist/console`) contain code from these packages.',
     '',
     '| Package | Version | License |',
     '| --- | --- | --- |',

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { getBOMEncoding } from '../../config/file/bundled-packages.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { Correction } from '../../operations/actions/refused-rows.js'
 import { type ValueColumn, valueColumns } from '../../store/adoption/refused-rows.js'
@@ -58,7 +59,8 @@ export function readCorrection({
 function readPayloadFile(file: string): string {
   let payload: string
   try {
-    payload = new TextDecoder('utf-8', { fatal: true }).decode(readFileSync(file))
+    const bytes = readFileSync(file)
+    payload = new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8', { fatal: true }).decode(bytes)
   } catch (cause) {
     const problem = `--payload-file "${file}" must be a readable UTF-8 file: ${(cause as Error).message}`
     throw new ConfigurationError('--payload-file', problem, { cause })

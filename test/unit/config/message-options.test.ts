@@ -219,7 +219,7 @@ describe('a destination name with a period', () => {
 
   it('is mapped to the correct position in the configuration file for error messages', () => {
     const text = '{"destinations": {"a.b": {"url": 1}, "a": {"url": 2}}}'
-    const document = new ConfigDocument('outbox.json', { text, hasInvalidBytes: false })
+    const document = new ConfigDocument('outbox.json', text)
 
     expect(document.offsetOf('destinations.a.b.url')).toBe(text.indexOf('"url"'))
   })
