@@ -1,4 +1,4 @@
-import { type CfnResource, Duration, RemovalPolicy, Stack, Stage } from 'aws-cdk-lib'
+import { CfnResource, Duration, RemovalPolicy, Stack, Stage } from 'aws-cdk-lib'
 import type { Alarm } from 'aws-cdk-lib/aws-cloudwatch'
 import { Policy, PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
@@ -114,8 +114,10 @@ export class DirectConsumer extends Construct implements OutboxConsumer {
     // This is the outermost stack that holds the handler, but not the outbox.
     const handlerStack = getEnclosingStacks(handler).findLast((stack) => !getEnclosingStacks(this).includes(stack))
     const isHandlerEarlier = handlerStack !== undefined && mustDeployBefore(handlerStack, this, outboxResources)
-    const staysHere = isHandlerEarlier || Stack.of(handler) === Stack.of(this)
-    const scope = staysHere ? this : new Construct(Stack.of(handler), `${this.node.id}-${this.node.addr.slice(2, 10)}`)
+
+    // Stay outside both constructs. Otherwise, a dependency between the handler and the outbox would form a cycle.
+    const stack = Stack.of(isHandlerEarlier ? this : handler)
+    const scope = new Construct(stack, `${this.node.id}-${this.node.addr.slice(2, 10)}`)
 
     // Use a separate policy because the role's default policy may be in a stack that can't reference the queue.
     const policy = new Policy(scope, 'Policy', { statements: buildConsumePermissions(this.queue) })
@@ -129,10 +131,12 @@ export class DirectConsumer extends Construct implements OutboxConsumer {
     }
 
     // The app may have set a condition on each of its resources before these existed.
-    const { cfnOptions } = (staysHere ? this.queue : handler).node.defaultChild as CfnResource
-    for (const { node } of [policy, mapping]) {
-      const resource = node.defaultChild as CfnResource
-      resource.cfnOptions.condition = cfnOptions.condition
+    const condition = [this.queue, handler]
+      .filter((construct) => Stack.of(construct) === stack)
+      .map(({ node }) => (node.defaultChild as CfnResource | undefined)?.cfnOptions.condition)
+      .find((candidate) => candidate !== undefined)
+    for (const resource of scope.node.findAll().filter((construct) => CfnResource.isCfnResource(construct))) {
+      resource.cfnOptions.condition = condition
     }
   }
 

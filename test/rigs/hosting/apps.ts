@@ -26,6 +26,26 @@ export const apps = {
     return { cluster, outbox, user }
   },
 
+  /** Sends events directly to two consumers. One also writes events, and the other has an encrypted standard queue. */
+  consumers(host) {
+    const cluster = host.addCluster()
+    const outbox = host.addOutbox(cluster, { destinations: { billing: host.addQueue() }, dashboard: true })
+
+    const handler = host.addFunction('Stock')
+    const { user } = outbox.addConsumer('stock', { handler, events: ['OrderPlaced'], role: 'shop_stock' })
+    outbox.grantWrite(handler, user!.secret)
+
+    outbox.addConsumer('email', {
+      handler: host.addFunction('Mailer'),
+      events: ['OrderPlaced', 'StockReserved'],
+      inbox: false,
+      order: 'standard',
+      retryFor: Duration.hours(1),
+      encryptionKey: new Key(host.scopes.data, 'Key'),
+    })
+    return { cluster, outbox, user: user! }
+  },
+
   /** Publishes on demand to an encrypted FIFO topic and a queue. */
   ordered(host) {
     const cluster = host.addCluster({ serverlessV2MinCapacity: 0 })

@@ -57,7 +57,8 @@ interface ValidationReport {
 }
 
 /** Returns whether a path is inside one of our constructs, given the IDs in host.ts. */
-export const isOurs = (path: string): boolean => /(^|\/)(Outbox|User|StockQueue)(\/|$)/.test(path)
+export const isOurs = (path: string): boolean =>
+  /(^|\/)(Outbox|(Consumer)?User|StockQueue|Consumer-[\w-]+)(\/|$)/.test(path)
 
 export function synthesizeApp(context: Readonly<Record<string, unknown>>, build: (app: App) => void): Synthesis {
   const outdir = mkdtempSync(join(tmpdir(), 'outbox-hosting-'))
@@ -98,11 +99,12 @@ function listResources(stack: Stack, { Resources = {} }: Template): Resource[] {
     const references = [...JSON.stringify(resource).matchAll(/"(?:Ref":|Fn::GetAtt":\[)"(\w+)"/g)]
       .map(([, referencedId = '']) => referencedId)
       .filter((referencedId) => referencedId in Resources)
-    // Omit the cluster's ID from the constructs inside it, and the hash from the ID of a user's policy.
+    // Omit the cluster's ID from the constructs inside it, and the hashes from the IDs of policies and mappings.
     const name = getPath(id)
       .slice(stack.node.path.length + 1)
       .replace(/^Db\/(?=Outbox|User)/, '')
       .replace(/User[\da-f]{10}/, 'User')
+      .replace(/^(Consumer-\w+)-[\da-f]{8}/, '$1')
 
     return {
       path: getPath(id),

@@ -259,6 +259,39 @@ describe('consumer logging', () => {
   })
 })
 
+describe('a function that addConsumer deployed', () => {
+  const effect = vi.fn(() => Promise.resolve())
+  beforeEach(() => {
+    effect.mockClear()
+    return () => vi.unstubAllEnvs()
+  })
+
+  test("handles a message if the inbox has the consumer's name", async () => {
+    vi.stubEnv('OUTBOX_CONSUMER', 'stock')
+
+    expect(await deliver([message('a')])).toMatchObject({ handled: ['a'], failed: [] })
+  })
+
+  test('fails a message without handling it if the inbox has another name', async () => {
+    vi.stubEnv('OUTBOX_CONSUMER', 'billing')
+
+    const { failed, errors } = await deliver([message('a')], undefined, effect)
+
+    expect(failed).toEqual(['a'])
+    expect(String(errors[0])).toContain('this function is the consumer "billing", but its inbox is named "stock"')
+    expect(effect).not.toHaveBeenCalled()
+  })
+
+  test("checks the inbox's name in sqsRecordHandler too", async () => {
+    vi.stubEnv('OUTBOX_CONSUMER', 'billing')
+    const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
+
+    const handled = sqsRecordHandler(inbox, { A: effect })(message('a')).finally(() => log.mockRestore())
+
+    await expect(handled).rejects.toThrow('Pass the same name to addConsumer and createInbox')
+  })
+})
+
 describe('a failed message in Lambda', () => {
   const QUEUE_ARN = 'arn:aws:sqs:us-east-1:111122223333:stock'
   const Records = [message('a', { eventSourceARN: QUEUE_ARN, body: '' }), message('b', { eventSourceARN: QUEUE_ARN })]
