@@ -1,6 +1,6 @@
 import type { Engine } from '../shared/engine-port.js'
 import type { Catalog } from '../schema/port.js'
-import { columnSql, type ColumnDefinition, type SchemaStatement } from '../schema/statements.js'
+import type { ColumnDefinition, SchemaStatement } from '../schema/statements.js'
 
 /** Schema drift that must be fixed manually because the fix can rewrite a table or lose data. */
 export interface SchemaProblem {
@@ -44,7 +44,7 @@ export function findAlteredTables(
 
       // Columns added by later migrations have separate statements, so the migrator can restore them automatically.
       if (actualDefinition === undefined && originalColumns.includes(column)) {
-        report(`column ${table}.${name} is missing`, `ADD COLUMN ${name} ${columnSql(column)}`)
+        report(`column ${table}.${name} is missing`, engine.migration.restoreColumn(column, true))
       }
     }
 

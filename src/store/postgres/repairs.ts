@@ -1,5 +1,6 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { MigrationContext, MigrationEngine, RequiredState } from '../schema/port.js'
+import { columnSql } from '../schema/statements.js'
 import { distinct } from './dialect.js'
 import { quotedSchema } from './sql-name.js'
 
@@ -115,8 +116,12 @@ export const requiredState: MigrationEngine['requiredState'] = async ({ schema }
   ]
 }
 
-export const restoreColumn: MigrationEngine['restoreColumn'] = (column) => {
+export const restoreColumn: MigrationEngine['restoreColumn'] = (column, isMissing) => {
   const { name, type, collation, identity } = column
+  if (isMissing === true) {
+    return `ADD COLUMN ${name} ${columnSql(column)}`
+  }
+
   return [
     `TYPE ${type}${collation === undefined ? '' : ` COLLATE ${collation}`} USING CAST(${name} AS ${type})`,
     ...(column.isNullable ? ['DROP NOT NULL'] : []),
