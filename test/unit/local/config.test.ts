@@ -9,10 +9,45 @@ import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 describe("a deployment's configuration file in the local stack", () => {
   const directory = createSuiteFolder()
 
-  it.each(readdirSync('examples/config'))('examples/config/%s is accepted unchanged', (name) => {
+  const EXAMPLE_WITH_SERVERS = 'rds-with-brokers.json'
+  const examples = readdirSync('examples/config').filter((name) => name !== EXAMPLE_WITH_SERVERS)
+
+  it.each(examples)('examples/config/%s is accepted unchanged', (name) => {
     const { routing } = readLocalConfig(join('examples/config', name))
 
     expect(routing.routes.length).toBeGreaterThan(0)
+  })
+
+  it('is rejected at the line of a deployed server', () => {
+    expect(() => readLocalConfig(join('examples/config', EXAMPLE_WITH_SERVERS))).toThrow(
+      /rds-with-brokers\.json:\d+:\d+: destinations\.\w+ would send your test events to /,
+    )
+  })
+
+  it.each([
+    [{ type: 'webhook', url: 'https://partner.example.com/hooks/token' }, 'partner.example.com'],
+    [{ type: 'webhook', url: 'http://shop.elb.amazonaws.com', allowHttp: true }, 'shop.elb.amazonaws.com'],
+    [{ type: 'rabbitmq', url: 'amqps://broker.example.com', exchange: 'x', secretEnv: 'LOGIN' }, 'broker.example.com'],
+    [{ type: 'kafka', bootstrapServers: 'localhost:9092,b.example.com:9096', topic: 't' }, 'b.example.com'],
+    [
+      { type: 'kafka', bootstrapServers: 'b.kafka.amazonaws.com:9092', tls: false, topic: 't' },
+      'b.kafka.amazonaws.com',
+    ],
+  ] as const)('is rejected if it has the destination %j', (out, host) => {
+    expect(() => readLocalConfig({ destinations: { out } })).toThrow(
+      `destinations.out would send your test events to ${host}. `,
+    )
+  })
+
+  it.each([
+    { type: 'webhook', url: 'https://localhost:8443' },
+    { type: 'webhook', url: 'https://shop.localhost' },
+    { type: 'webhook', url: 'http://host.docker.internal:3000', allowHttp: true },
+    { type: 'rabbitmq', url: 'amqp://rabbitmq', exchange: 'x', secretEnv: 'LOGIN' },
+    { type: 'kafka', bootstrapServers: 'kafka:9092', tls: false, topic: 't' },
+    { type: 'kafka', bootstrapServers: '127.0.0.1:9093', tls: true, topic: 't' },
+  ] as const)('can have the destination %j', (out) => {
+    expect(readLocalConfig({ destinations: { out } }).destinations).toEqual({ out })
   })
 
   it('sets the source, schema, retention and relay options', () => {
