@@ -5,16 +5,21 @@ import { keepHeapSmall } from './small-heap.js'
 
 let stop: AbortController | undefined
 let runsInBackground = false
+let stopsWithOutput = true
 let hasLostOutput = false
 let afterCommand: (() => void) | undefined
 
-const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false, endsByItself = false } = {}) => {
+const stopSignal: Terminal['stopSignal'] = (options = {}) => {
+  const { detached = false, service = false, changesData = false, endsByItself = changesData } = options
   const controller = (stop ??= new AbortController())
   runsInBackground = detached || (service && !process.stdout.isTTY)
+  stopsWithOutput = !changesData
 
   // Don't let an abandoned request keep the process alive past its grace period.
-  if (service) {
-    afterCommand = () => void setTimeout(() => process.exit(), 200).unref()
+  afterCommand = () => {
+    if (service || (changesData && controller.signal.aborted)) {
+      setTimeout(() => process.exit(), 200).unref()
+    }
   }
 
   // Use `on` instead of `once` so that a second Ctrl-C doesn't interrupt the cleanup.
@@ -51,7 +56,9 @@ function onOutputError(stream: NodeJS.WriteStream, { code }: NodeJS.ErrnoExcepti
     return
   }
 
-  stop?.abort('EPIPE')
+  if (stopsWithOutput) {
+    stop?.abort('EPIPE')
+  }
   // It's normal for the reader to close the pipe early, as in `outbox list | head`.
   const hasReaderLeft = code === 'EPIPE' || code === 'ECONNRESET' || stream.isTTY
   if (hasReaderLeft || stream !== process.stdout || hasLostOutput) {

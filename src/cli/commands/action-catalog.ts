@@ -10,7 +10,7 @@ export const actionCommands: readonly ActionCommand[] = [
     ...retryAction,
     examples: [
       ['outbox retry --error Webhook400 --dry-run', 'count the matching events'],
-      ['outbox retry --destination queue --status failed --limit all --reason "fixed"', 'only the failed events'],
+      ['outbox retry --destination queue --status failed --reason "fixed"', 'only the failed events'],
       ['outbox retry --destination queue --status pending --reason "it is back"', 'skip the backoff after an outage'],
     ],
   },
@@ -23,16 +23,13 @@ export const actionCommands: readonly ActionCommand[] = [
     action: 'redrive',
     ...eventActions.redrive,
     isHidden: true,
-    examples: [['outbox redrive --destination queue --limit all --reason "fixed"', 'retry the failed events']],
+    examples: [['outbox redrive --destination queue --reason "fixed"', 'retry the failed events']],
   },
   {
     action: 'reroute',
     ...eventActions.reroute,
     examples: [
-      [
-        'outbox reroute --destination old --to bus --limit all --reason "old is gone"',
-        'events for a removed destination',
-      ],
+      ['outbox reroute --destination old --to bus --reason "old is gone"', 'events for a removed destination'],
     ],
   },
   {
@@ -60,10 +57,7 @@ export const actionCommands: readonly ActionCommand[] = [
     action: 'acknowledge',
     ...eventActions.acknowledge,
     examples: [
-      [
-        'outbox acknowledge --destination partner --limit all --reason "down until Monday"',
-        'stop the alarm; delivery continues',
-      ],
+      ['outbox acknowledge --destination partner --reason "down until Monday"', 'stop the alarm; delivery continues'],
     ],
   },
   {
@@ -72,14 +66,11 @@ export const actionCommands: readonly ActionCommand[] = [
     examples: [
       ['outbox replay --type OrderPaid --from 2026-11-29T10:00:00Z --dry-run', 'count the matching events'],
       [
-        'outbox replay --destination bus --type OrderPlaced --type OrderPaid --to reports --limit all --reason "new consumer"',
+        'outbox replay --destination bus --type OrderPlaced --type OrderPaid --to reports --reason "new consumer"',
         'backfill two types in order',
       ],
-      [
-        'outbox replay --destination stock --from 1h --limit all --reason "queue was purged"',
-        'replay to one destination only',
-      ],
-      ['outbox replay --missed-by stock --to stock --limit all --dry-run', "count a consumer's missed events"],
+      ['outbox replay --destination stock --from 1h --reason "queue was purged"', 'replay to one destination only'],
+      ['outbox replay --missed-by stock --to stock --dry-run', "count a consumer's missed events"],
       [
         `outbox replay --id ${EXAMPLE_ID} --destination queue --again --reason lost`,
         'make inbox consumers process it again',

@@ -10,7 +10,7 @@ import { describeExistingPause } from '../../operations/format/pause-text.js'
 import { readDestinations } from '../../store/meta/destinations.js'
 import type { PauseChange } from '../../store/shared/engine-port.js'
 import { readActor } from './actor.js'
-import { formatExamples, jsonFlag, type CommandContext, withMigratedOutbox } from './command.js'
+import { formatExamples, jsonFlag, type CommandContext, withOutboxToChange } from './command.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
 import { readReason, reasonOption } from '../options/option.js'
 import { withProgress } from '../output/progress.js'
@@ -44,7 +44,7 @@ export function createPauseCommand(action: PauseChange['action'], { terminal, wi
       const reason = readReason(options.reason)
 
       const { isConfigured, ...result } = await withProgress(terminal, action, () =>
-        withMigratedOutbox(connection, async (database) => {
+        withOutboxToChange(connection, terminal, async (database) => {
           const destinations = await readDestinations(database, connection.schema)
           const isConfigured = destinations.some(({ name, configured }) => configured && name === destination)
           const change = {

@@ -8,6 +8,8 @@ import {
   openRefusedRow,
   sendRefusedRows,
 } from '../../operations/actions/refused-rows.js'
+import { findPayloadProblem, type PayloadProblem } from '../../operations/actions/payload-problem.js'
+import { isUnresolved } from '../../operations/actions/execute.js'
 import { REFUSED_ROW_RISKS } from '../../operations/actions/risks.js'
 import { printableJson } from '../../operations/format/escape.js'
 import { readDatabaseNowMs } from '../../store/monitor/doctor.js'
@@ -19,19 +21,20 @@ import {
 } from '../../store/adoption/refused-rows.js'
 import { addConnectionOptions, type Connection, type ConnectionOptions, readConnection } from '../options/connection.js'
 import { addCorrectionOptions, correctionFlags, type CorrectionOptions, readCorrection } from '../options/correction.js'
-import { integerBetween, readReason, reasonOption } from '../options/option.js'
+import { limitUpTo, readReason, reasonOption } from '../options/option.js'
 import { exitCode } from '../output/exit-code.js'
 import { withProgress } from '../output/progress.js'
 import {
-  suggestCorrectionFlags,
+  describeRefusal,
   formatRefusedDetails,
   formatRefusedRows,
   formatRowSample,
+  SAMPLE_ROWS,
 } from '../output/refused-text.js'
 import { writeJson } from '../output/terminal.js'
 import { pluralize } from '../output/text.js'
 import { readActor } from './actor.js'
-import { type CommandContext, formatExamples, jsonFlag, withMigratedOutbox } from './command.js'
+import { type CommandContext, formatExamples, jsonFlag, withOutboxToChange } from './command.js'
 
 interface RefusedOptions extends ConnectionOptions, CorrectionOptions {
   readonly row?: readonly number[]
@@ -55,6 +58,8 @@ const flagsByAction = {
   discard: changeFlags,
 } as const satisfies Record<string, readonly (keyof RefusedOptions)[]>
 type Action = keyof typeof flagsByAction
+
+const doneByAction = { send: 'sent', discard: 'discarded' } as const
 
 /** The selected rows and the context needed to act on them. */
 interface Selection extends CommandContext {
@@ -93,8 +98,8 @@ export function createRefusedCommand(context: CommandContext): Command {
     .addOption(
       new Option(
         '--limit <number>',
-        'maximum number of rows, oldest first (default: 20 to list, 1000 to change)',
-      ).argParser(integerBetween(1, 10_000)),
+        'maximum number of rows, oldest first (default: 20 to list, all to change)',
+      ).argParser(limitUpTo(10_000)),
     )
     .addOption(reasonOption('required to send or discard'))
     .option(...jsonFlag)
@@ -119,9 +124,9 @@ export function createRefusedCommand(context: CommandContext): Command {
 
       const isChange = action === 'send' || action === 'discard'
       const reason = isChange && options.dryRun !== true ? readReason(options.reason) : null
-      const limit = options.limit ?? (isChange ? 1000 : 20)
+      const limit = options.limit ?? (isChange ? Infinity : 20)
 
-      await withMigratedOutbox(connection, async (database) => {
+      await withOutboxToChange(connection, context.terminal, async (database) => {
         // One extra row shows whether there are more.
         const matchingRows = await listRefusedRows(database, connection.schema, filter, limit + 1)
         const rows = matchingRows.slice(0, limit)
@@ -180,16 +185,23 @@ async function show({
   const content =
     column &&
     (await openRefusedRow(database, connection.schema, { row, column, actor: await readActor(connection, database) }))
+  const problem = await findPayloadProblem(database, connection.schema, row, { values: {} })
 
   if (options.json === true) {
-    writeJson(terminal, { ...row, ...values, [options.payload ? 'payload' : 'sourceRow']: content })
+    writeJson(terminal, {
+      ...row,
+      ...(problem && { problem }),
+      ...values,
+      [options.payload ? 'payload' : 'sourceRow']: content,
+    })
     return
   }
 
   // When the payload is redirected, print the details to stderr so that stdout contains only the payload.
   const isTerminal = terminal.stdoutIsTerminal === true
   const printDetails = column === undefined || isTerminal ? terminal.out : terminal.err
-  printDetails(`${formatRefusedDetails(row, values).join('\n')}\n`)
+  const reason = problem === null ? row.reason : `${row.reason}: it ${problem.text}`
+  printDetails(`${formatRefusedDetails({ ...row, reason }, values).join('\n')}\n`)
   if (typeof content === 'string') {
     terminal.out(isTerminal ? `\n${printableJson(content)}\n` : content)
   }
@@ -209,9 +221,10 @@ async function send(selection: Selection, correction: Correction, audit: Audit |
     )
   }
 
-  const { sent, stillRefused } = await withProgress(terminal, 'sending', () =>
-    sendRefusedRows(database, connection.schema, { rows, correction }, audit),
+  const { sent, ...report } = await withChangeCount(selection, 'send', (onChange) =>
+    sendRefusedRows(database, connection.schema, { rows, correction }, audit, audit === null ? undefined : onChange),
   )
+  const stillRefused = await addPayloadProblems(selection, report.stillRefused, correction)
   printChange(selection, { action: 'send', count: sent.length, rows: sent, stillRefused })
   if (stillRefused.length === 0) {
     return
@@ -224,16 +237,56 @@ async function send(selection: Selection, correction: Correction, audit: Audit |
 
   const lines = formatRowSample(
     stillRefused,
-    (refusedRow) => `row ${refusedRow.row}: ${refusedRow.reason} (${suggestCorrectionFlags(refusedRow, correction)})`,
+    (refusedRow) => `row ${refusedRow.row}: ${describeRefusal(refusedRow, correction, options.payloadFile)}`,
   )
   terminal.err(
     `outbox: still refused and left unchanged: ${pluralize(stillRefused.length, 'row')}\n${lines.join('\n')}\n`,
   )
 }
 
+/** Examines only the rows that are printed, because each payload must be read. */
+async function addPayloadProblems(
+  { database, connection }: Selection,
+  rows: readonly RefusedRow[],
+  correction: Correction,
+): Promise<readonly (RefusedRow & { readonly problem?: PayloadProblem })[]> {
+  const sample = []
+  for (const row of rows.slice(0, SAMPLE_ROWS)) {
+    // Other rows have been sent, so a failed lookup must not hide the result.
+    const problem = await findPayloadProblem(database, connection.schema, row, correction).catch(() => null)
+    sample.push({ ...row, ...(problem && { problem }) })
+  }
+  return [...sample, ...rows.slice(SAMPLE_ROWS)]
+}
+
+/** Runs a change that takes multiple transactions. If it fails partway, prints how many rows it changed. */
+function withChangeCount<Result>(
+  { terminal }: Selection,
+  action: Change['action'],
+  change: (onChange: (rows: number) => void) => Promise<Result>,
+): Promise<Result> {
+  let count = 0
+  return withProgress(terminal, action, async (say) => {
+    try {
+      return await change((rows) => (count += rows))
+    } catch (error) {
+      if (count > 0) {
+        const changed = `${isUnresolved(error) ? 'at least ' : ''}${pluralize(count, 'row')} ${doneByAction[action]}`
+        say(`not finished: ${changed} so far. To continue, rerun the command`)
+      }
+      throw error
+    }
+  })
+}
+
 async function discard(selection: Selection, audit: Audit | null): Promise<void> {
   const { database, connection, rows } = selection
-  const count = audit === null ? rows.length : await discardRefusedRows(database, connection.schema, selection, audit)
+  const count =
+    audit === null
+      ? rows.length
+      : await withChangeCount(selection, 'discard', (onChange) =>
+          discardRefusedRows(database, connection.schema, selection, audit, onChange),
+        )
   printChange(selection, { action: 'discard', count, rows })
 }
 
@@ -257,17 +310,21 @@ function printChange({ terminal, finish, options, filter, more }: Selection, cha
   }
 
   if (count > 0) {
-    const summary = `${pluralize(count, 'row')} ${dryRun ? 'would be ' : ''}${action === 'send' ? 'sent' : 'discarded'}`
+    const summary = `${pluralize(count, 'row')} ${dryRun ? 'would be ' : ''}${doneByAction[action]}`
     const sample = formatRowSample(
       rows,
       ({ row, table, sourceId }) => `row ${row}: ${table}, source id ${sourceId ?? '-'}`,
     )
     terminal.out([summary, ...sample, ''].join('\n'))
-    if (dryRun) {
-      terminal.err(`outbox: risk: ${REFUSED_ROW_RISKS[action]}\n`)
-    }
   } else if (stillRefused.length === 0) {
     terminal.err(`outbox: ${describeNoMatch(filter)} to ${action}\n`)
+  }
+
+  if (more) {
+    terminal.err(`outbox: more rows match than --limit allows${dryRun ? '' : ': rerun the command'}\n`)
+  }
+  if (count > 0) {
+    terminal.err(`outbox: risk: ${REFUSED_ROW_RISKS[action]}\n`)
   }
 
   const missingRows = more
@@ -275,9 +332,6 @@ function printChange({ terminal, finish, options, filter, more }: Selection, cha
     : (filter.rows ?? []).filter((number) => ![...rows, ...stillRefused].some(({ row }) => row === number))
   if (count > 0 && missingRows.length > 0) {
     terminal.err(`outbox: skipped: there are ${describeNoMatch({ ...filter, rows: missingRows })}\n`)
-  }
-  if (more) {
-    terminal.err(`outbox: more rows match than --limit allows${dryRun ? '' : ': rerun the command'}\n`)
   }
 }
 

@@ -109,3 +109,29 @@ export function rejectRepeatedOptions(command: Command): void {
     })
   }
 }
+
+/**
+ * Rejects an option that's followed by another flag instead of its value. If the variable in `--reason $TICKET
+ * --dry-run` is empty, Commander would use `--dry-run` as the reason and make the change.
+ *
+ * @param args the arguments before Commander parses them, because `--key --all` and `--key=--all` look alike afterward
+ */
+export function rejectFlagsAsValues(command: Command, args: readonly string[]): void {
+  const flags = ['-h', '--help', ...command.options.flatMap(({ short, long }) => [short, long])]
+  const valueFlags = command.options.filter(({ required }) => required).map(({ long }) => long)
+
+  for (const [index, flag] of args.entries()) {
+    const value = args[index + 1]
+    if (flag === '--' || value === undefined) {
+      return
+    }
+
+    const [name = ''] = value.split('=')
+    // A key or an ID can start with dashes, but a reason that looks like a flag is almost certainly a misspelled flag.
+    const isFlag = flags.includes(name) || (flag === '--reason' && /^--[a-z][\w-]*$/i.test(name))
+    if (valueFlags.includes(flag) && isFlag) {
+      const fix = `Specify a value, or write ${flag}=${name} if that is the value`
+      throw new ConfigurationError(flag, `${flag} has no value because it is followed by the flag ${name}. ${fix}`)
+    }
+  }
+}

@@ -18,7 +18,7 @@ export type ExitCode = (typeof exitCode)[keyof typeof exitCode]
 /** Explains the exit codes in `--help` and in `docs/reference/cli.md`. */
 export const exitCodeLines: readonly string[] = [
   '0    done',
-  '1    failed: a database or AWS request failed or timed out, the output could not be written, migrate left an index unbuilt, run --once left events undelivered, erase or --limit all did not finish, the demo lost or reordered events, or doctor or verify found a problem',
+  '1    failed: a database or AWS request failed or timed out, the output could not be written, migrate left an index unbuilt, run --once left events undelivered, erase or an action did not finish, the demo lost or reordered events, or doctor or verify found a problem',
   '2    usage or configuration: a flag, an argument, a setting or a file is missing or wrong',
   '3    nothing found: show found no event with this id, or an action did not change any events',
   '4    schema: the outbox schema is missing, modified or incompatible',

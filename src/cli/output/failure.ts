@@ -1,6 +1,7 @@
 import { CommanderError } from 'commander'
 import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
 import { errorLine, isMissingSchema } from '../../operations/format/error-line.js'
+import { InterruptedError } from './interruption.js'
 import { exitCode, type ExitCode } from './exit-code.js'
 
 /** Describes an error with one line for the user and an exit code for scripts. */
@@ -14,6 +15,9 @@ export function describeFailure(error: unknown): Failure {
   const line = errorLine(error)
   if (error instanceof CommanderError || error instanceof ConfigurationError) {
     return { line, code: exitCode.usage }
+  }
+  if (error instanceof InterruptedError) {
+    return { line, code: exitCode.interrupted }
   }
   if (error instanceof SchemaError || isMissingSchema(error)) {
     return { line, code: exitCode.schema }

@@ -1,10 +1,11 @@
 import { PAYLOAD_IS_STRING, PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
+import type { PayloadProblem } from '../../operations/actions/payload-problem.js'
 import type { Correction } from '../../operations/actions/refused-rows.js'
 import { printable } from '../../operations/format/escape.js'
 import type { RefusedRow, RefusedValues } from '../../store/adoption/refused-rows.js'
 import { pluralize, fieldLines, formatTimestamp, proseTableLines, formatRelativeTime, truncateText } from './text.js'
 
-const SAMPLE_ROWS = 10
+export const SAMPLE_ROWS = 10
 
 /** Formats a table with one line for each refused row. */
 export function formatRefusedRows(rows: readonly RefusedRow[], nowMs: number, width?: number): string[] {
@@ -45,8 +46,26 @@ export function formatRowSample(rows: readonly RefusedRow[], describe: (row: Ref
   return [...rows.slice(0, SAMPLE_ROWS).map((row) => printable(describe(row))), ...overflowNote]
 }
 
-/** Suggests flags to fix a row that's still refused after applying `tried`. */
-export function suggestCorrectionFlags({ column, reason }: RefusedRow, tried: Correction): string {
+/** Explains why a row is still refused after applying `tried`, and how to fix it. */
+export function describeRefusal(
+  row: RefusedRow & { readonly problem?: PayloadProblem },
+  tried: Correction,
+  payloadFile: string | undefined,
+): string {
+  const { reason, problem } = row
+  if (problem === undefined) {
+    return `${reason} (${suggestCorrectionFlags(row, tried)})`
+  }
+  if (payloadFile !== undefined) {
+    return `${reason}: "${payloadFile}" ${problem.text}. Correct the file`
+  }
+
+  // With --wrap, consumers would receive a valid document as one long string.
+  const flags = problem.isValidJson ? '--payload-file <file>' : suggestCorrectionFlags(row, tried)
+  return `${reason}: it ${problem.text} (${flags})`
+}
+
+function suggestCorrectionFlags({ column, reason }: RefusedRow, tried: Correction): string {
   if (column === 'event_id') {
     return '--new-id'
   }

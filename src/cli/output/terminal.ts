@@ -25,11 +25,13 @@ export interface Terminal {
    * - `detached`: the command outlives both its parent and its terminal.
    * - `service`: the command still stops with its terminal, and the process exits as soon as the command returns.
    * - `endsByItself`: the command finishes on its own, so it can't be left running by accident.
+   * - `changesData`: like `endsByItself`, but the command also keeps working if its output is closed.
    */
   readonly stopSignal: (options?: {
     readonly detached?: boolean
     readonly service?: boolean
     readonly endsByItself?: boolean
+    readonly changesData?: boolean
   }) => AbortSignal
 }
 

@@ -8,12 +8,16 @@ export interface ActionCounts {
   readonly destinations?: DestinationCounts
   /** For a reroute, the destinations that the events are moved from. */
   readonly sources?: DestinationCounts
+  /** After a reroute or replay, the number of events that aren't due yet, if any. */
+  readonly scheduled?: number
 }
 
 /** Sums two sets of counts. Per-destination counts are omitted unless both sets include them. */
 export function addCounts(first: ActionCounts, second: ActionCounts): ActionCounts {
+  const scheduled = (first.scheduled ?? 0) + (second.scheduled ?? 0)
   return {
     events: first.events + second.events,
+    ...(scheduled > 0 && { scheduled }),
     ...(first.destinations &&
       second.destinations && { destinations: addByDestination(first.destinations, second.destinations) }),
     ...(first.sources && second.sources && { sources: addByDestination(first.sources, second.sources) }),

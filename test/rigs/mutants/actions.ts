@@ -122,7 +122,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     killers: [
       {
         file: 'test/e2e/action-commands.test.ts',
-        test: 'reroute and acknowledge skip in-flight events, exiting',
+        test: 'reroute and acknowledge with --limit skip in-flight events',
       },
     ],
   },

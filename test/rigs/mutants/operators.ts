@@ -206,7 +206,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   },
   {
     name: 'sweep-passes-a-skipped-event',
-    breaks: 'a reroute with --limit all moves events past an in-flight event with the same key',
+    breaks: 'a reroute without a limit moves events past an in-flight event with the same key',
     file: 'src/store/actions/sweep.ts',
     find: "sweep.action === 'reroute' &&",
     replace: 'false &&',

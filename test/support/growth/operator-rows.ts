@@ -151,7 +151,7 @@ const runAll = (rig: PlanRig, intent: EventIntent, events: number): Promise<numb
 
 const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
   ...actions.map(([name, intent, backlog]) => ({
-    name: `${name} with --limit all`,
+    name: `${name} without a limit`,
     play: async (rig: PlanRig, size: number) => {
       await write(rig, size, backlog)
       // A reroute looks up its receipts, so that table needs more than a few pages too.

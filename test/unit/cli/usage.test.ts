@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { actionCommands } from '../../../src/cli/commands/action-catalog.js'
 import { exitCode } from '../../../src/cli/output/exit-code.js'
 import { createProgram, runCli } from '../../../src/cli/main.js'
+import { commandLine } from '../../../src/operations/format/command-line.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 
 const environment = {
@@ -121,11 +122,51 @@ describe('a CLI usage error', () => {
   })
 })
 
-const commands = createProgram({
-  terminal: fakeTerminal(),
-  finish: () => undefined,
-  willChange: () => undefined,
-}).commands.map((command) => command.name())
+const program = createProgram({ terminal: fakeTerminal(), finish: () => undefined, willChange: () => undefined })
+const commands = program.commands.map((command) => command.name())
+
+describe('a flag in the position of a value', () => {
+  const valueFlags = program.commands.flatMap((command) =>
+    command.options.filter(({ required }) => required).map(({ long = '' }) => [command.name(), long]),
+  )
+
+  it.each(valueFlags)('is rejected after outbox %s %s', async (name, flag) => {
+    const { code, err } = await run([name, flag, '--help'], {})
+
+    expect(err).toContain(`${flag} has no value because it is followed by the flag --help`)
+    expect(code).toBe(exitCode.usage)
+  })
+
+  it.each([
+    'erase --key k --reason --dry-run',
+    'discard --key --dry-run --reason r',
+    'discard --key k --reason --limit=1',
+    'discard --key k --reason --dryrun',
+    'discard --reason r --type A --type --all',
+  ])('is rejected in outbox %s', async (line) => {
+    expect((await run(line.split(' '), {})).err).toContain('has no value because it is followed by the flag')
+  })
+
+  it.each([
+    ['--key=--all', '--reason', 'r'],
+    ['--key', '--x9_Zq', '--reason', 'r'],
+    ['--key', 'k', '--reason', '- sent manually'],
+    ['--key', 'k', '--reason', '--all was a mistake'],
+    ['--key', 'k', '--reason=--dry-run'],
+    ['--event-version', '-1', '--reason', 'r'],
+  ])('is not suspected in outbox discard %s %s %s', async (...flags) => {
+    // Without a connection, the command stops right after parsing its arguments.
+    expect((await run(['discard', ...flags], {})).err).toContain('no database connection is configured')
+  })
+
+  it('is avoided in a printed command', () => {
+    const filter = { orderingKey: '--all', eventTypes: ['A', '-B'], destination: 'bus' }
+
+    expect(commandLine({ action: 'discard', filter }, '--json')).toBe(
+      'outbox discard --key=--all --type=A --type=-B --destination bus --reason=--json',
+    )
+  })
+})
 
 describe('outbox --help', () => {
   it('lists each command under a heading', async () => {
@@ -135,14 +176,13 @@ describe('outbox --help', () => {
     expect(out).not.toContain('Commands:')
   })
 
-  // An ID alone would also select the event's healthy copies. Without an ID, a command would stop at 1,000 events.
+  // An ID alone would also select the event's healthy copies.
   it.each(
     actionCommands
       .flatMap(({ examples }) => examples.map(([line]) => line))
       .filter((line) => !/--dry-run|^outbox send|--status pending/.test(line)),
-  )('the example "%s" has --destination or --status as well as --id, --key or --limit all', (line) => {
+  )('the example "%s" has --destination or --status', (line) => {
     expect(line).toMatch(/--destination|--status failed/)
-    expect(line).toMatch(/--id|--key|--limit all/)
   })
 
   it.each(commands)('prints the usage and examples of the %s command to stdout', async (name) => {

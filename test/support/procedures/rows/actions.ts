@@ -191,8 +191,8 @@ export const actionRows: readonly Row[] = [
     },
   },
   {
-    title: "the number of failed events exceeds a command's default limit",
-    section: 'reference/cli.md#Change more than 1,000 events',
+    title: 'a large number of failed events is retried',
+    section: 'reference/cli.md#Large actions',
     async cause(shop) {
       const { values } = await failAnInvoice(shop)
       shop.targets.answers['billing'] = () => 413

@@ -14,7 +14,7 @@ const payment = { type: 'PaymentReceived', destination: 'billing', key: 'order-1
 async function replayByMistake(shop: Shop, meanwhile: () => Promise<number>): Promise<Incident> {
   // Stop the relay until the pause so that any copy that arrives is the procedure's fault.
   shop.isRelayRunning = false
-  await shop.run('outbox replay --destination billing --type PaymentReceived --again --limit all --reason mistake')
+  await shop.run('outbox replay --destination billing --type PaymentReceived --again --reason mistake')
   const healthyCount = await meanwhile()
 
   const values: Record<string, string> = { name: 'billing', type: payment.type }
