@@ -1,5 +1,5 @@
 // Explains why the database refuses a payload as JSON. The explanation never quotes the payload.
-import { printParseErrorCode, visit } from '../../config/file/jsonc-package.js'
+import { printParseErrorCode, visit } from '../../config/file/bundled-packages.js'
 import { tryParseJson } from '../../core/model/json.js'
 import { PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
 import type { SqlExecutor } from '../../core/ports/index.js'

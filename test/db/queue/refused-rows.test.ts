@@ -177,7 +177,7 @@ test('outbox refused send queues a corrected row once with its event ID and sour
   expect(await send(...correction)).toEqual({
     code: 0,
     out: `1 row sent\nrow ${row}: shop.outbox, source id 17\n`,
-    err: '',
+    err: containing('risk: the recovered events'),
   })
   expect(await send(...correction)).toMatchObject({ code: 3 })
   expect(await readQueuedEvents()).toEqual([
@@ -234,7 +234,7 @@ test('outbox refused show --payload and refused send --payload-file preserve a p
   expect((await outbox('refused', 'send', '--all', '--payload-file', file, '--dry-run')).err).toContain(
     'the same payload to all 2 rows',
   )
-  expect(await send('--row', row, '--payload-file', file)).toMatchObject({ code: 0, err: '' })
+  expect(await send('--row', row, '--payload-file', file)).toMatchObject({ code: 0, err: containing('risk: ') })
   expect(await readQueuedEvents()).toMatchObject([{ payload: `${payload}}\r\n` }])
 })
 

@@ -162,9 +162,7 @@ Action required: fix the problem that causes the destination to reject these eve
 outbox retry --id ${id} --destination orders --status failed --reason "..."`,
   ])
   expect(findProblems({ causes: [{ ...failed, events: 12, behind: 0 }] })).toEqual([
-    expect.stringMatching(
-      /12 events failed, the first 3 hours ago[^]*--status failed --error Unknown --limit all --reason "..."$/,
-    ),
+    expect.stringMatching(/12 events failed, the first 3 hours ago[^]*--status failed --error Unknown --reason "..."$/),
   ])
 })
 
@@ -264,7 +262,7 @@ const diagnoseUnconfigured = (destination: string): string[] =>
 
 test('outbox status suggests outbox reroute for a misspelled destination', () => {
   expect(diagnoseUnconfigured('ordres')).toEqual([
-    expect.stringMatching(/\noutbox reroute --destination ordres --to orders --limit all --reason "..."$/),
+    expect.stringMatching(/\noutbox reroute --destination ordres --to orders --reason "..."$/),
   ])
 })
 
