@@ -3,21 +3,20 @@
 --
 -- This function must run with the caller's privileges. The outbox's owner might not be allowed to
 -- read the service's sequence, and the caller must not receive a value that only the owner can read.
+--
+-- The Data API discards plans between calls, so every expression adds to the cost of a write. Unlike
+-- RETURN NULL, RETURN NEW needs no plan, and an assignment is cheaper than PERFORM. The exception
+-- block doesn't write anything, so its subtransaction doesn't get a transaction ID.
 CREATE OR REPLACE FUNCTION capture_lastval()
 RETURNS trigger
 LANGUAGE plpgsql
 AS $$
 DECLARE
-  v_value text := '';
+  v_ignored text;
 BEGIN
-  -- This block does not write anything, so its subtransaction does not get a transaction ID.
-  BEGIN
-    v_value := pg_catalog.lastval();
-  EXCEPTION WHEN object_not_in_prerequisite_state OR insufficient_privilege THEN
-    NULL;
-  END;
-
-  -- An assignment is faster than PERFORM, which starts the executor.
-  v_value := pg_catalog.set_config('outbox.lastval', v_value, true);
-  RETURN NULL;
+  v_ignored := pg_catalog.set_config('outbox.lastval', CAST(pg_catalog.lastval() AS text), true);
+  RETURN NEW;
+EXCEPTION WHEN object_not_in_prerequisite_state OR insufficient_privilege THEN
+  v_ignored := pg_catalog.set_config('outbox.lastval', '', true);
+  RETURN NEW;
 END $$;
