@@ -76,7 +76,10 @@ describe('the stored routes', () => {
     [
       'keep the implicit route of a destination that is added later',
       withoutDestinations,
-      ({ add, outbox, stack }) => [add('stock'), outbox.addDestination('bus', new EventBus(stack, 'Events'))],
+      ({ add, outbox, stack }) => {
+        add('stock')
+        outbox.addDestination('bus', new EventBus(stack, 'Events'))
+      },
       besideBus,
     ],
     ['send a sole consumer only its types', withoutDestinations, ({ add }) => add('stock'), onlyStock],
@@ -213,7 +216,8 @@ describe('addConsumer', () => {
       add(`stock${index}`, { handler: createHandler(stack, `Stock${index}`, handlerProps) })
     }
 
-    synthesize().resourcePropertiesCountIs(MAPPING, { ScalingConfig: { MaximumConcurrency } }, count)
+    const limits = listProperties(synthesize(), MAPPING).map(({ ScalingConfig }) => ScalingConfig)
+    expect(limits).toEqual(Array.from({ length: count }, () => ({ MaximumConcurrency })))
   })
 
   it.each<[handlerSeconds: number, userSeconds: number, warnings: string[]]>([

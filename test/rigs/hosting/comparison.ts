@@ -35,6 +35,12 @@ const intendedDifferences: readonly IntendedDifference[] = [
   },
   {
     release: 'c23bd736',
+    reason: "The runbook's path in the package has changed.",
+    combination: /^(shop|ordered) /,
+    location: /\.Resources\.\w*StockQueue\w+Alarm\w+\.Properties\.AlarmDescription/,
+  },
+  {
+    release: 'c23bd736',
     reason: 'A variable tells sqsHandler that Lambda reads its responses for a ConsumerQueue.',
     combination: /^(shop|ordered) /,
     location: /\.Resources\.\w*Stock\w+\.Properties\.Environment(\.Variables\.OUTBOX_CONSUMER_QUEUE_\w+)?$/,

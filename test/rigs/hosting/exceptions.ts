@@ -48,7 +48,8 @@ const exceptions: readonly Exception[] = [
   {
     reason: "Documented limit: an alarm for a queue in a writer's stack can form a cycle.",
     combination: / (stacks|agnosticStacks|nestedSiblings) queueAlarm$/,
-    problem: /^throws: .*OwnDeadLetters.* would create a cyclic reference|^a template has a cycle$/,
+    problem:
+      /^throws: .*OwnDeadLetters.* (would create a cyclic reference|creates a circular dependency)|^a template has a cycle$/,
   },
   {
     reason: 'The CDK adds resources that copy references and artifacts between regions.',
