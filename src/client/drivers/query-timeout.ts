@@ -5,6 +5,7 @@ import { emitWarning } from '../../core/model/node-process.js'
 import { processWide } from '../../core/model/process-wide.js'
 import { isError } from '../../core/model/value-types.js'
 import { toFields } from '../inbox/message-content.js'
+import { findEndingKeyword } from './control-statement.js'
 import { closeConnection } from './cut-off.js'
 
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
@@ -30,8 +31,6 @@ const WATCH = Symbol.for('aurora-outbox-relay.rollback-watch')
 
 /** Stands for the hidden client of a library that never reuses it after a failed rollback. */
 export const NEVER_REUSED = Symbol('never reused')
-
-const ENDING_KEYWORD = /^\s*(?:\/\*.*?\*\/\s*|--[^\n]*\n\s*)?(rollback|commit|release)\b/is
 
 /**
  * Runs `work` in the transaction that `begin` opens, and closes its pg client if a rollback times out. If `findClient`
@@ -149,12 +148,6 @@ function wrapQuery(client: PgClient): Watch {
   Reflect.defineProperty(client, 'query', { value: query, writable: true, configurable: true })
   Reflect.defineProperty(client, WATCH, { value: watch, configurable: true })
   return watch
-}
-
-/** Returns `rollback`, `commit` or `release` if the statement ends a transaction or a savepoint. */
-export function findEndingKeyword(statement: unknown): string | undefined {
-  const { text = statement } = toFields(statement)
-  return typeof text === 'string' ? ENDING_KEYWORD.exec(text)?.[1]?.toLowerCase() : undefined
 }
 
 /** Calls `observe` before the library learns the outcome, whether it uses a callback or a promise. */
