@@ -5,6 +5,7 @@ import { beforeAll, expect, test } from 'vitest'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import type { Ledger } from '../../../src/local/demo/ledger.js'
 import type { ActionReport } from '../../../src/operations/actions/execute.js'
+import type { Waiting } from '../../../src/operations/actions/waiting.js'
 import type { Diagnostic } from '../../../src/operations/diagnostics/diagnostic.js'
 import { runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
@@ -29,7 +30,9 @@ type DiagnosticField<Cause> = Field<Diagnostic & { cause: Cause }>
 /** These fields need a long run or a rare incident, so the compiler looks for them in the types that are printed. */
 const unreachedFields: Readonly<Record<string, readonly string[]>> = {
   demo: ['written', 'delivered', 'received', 'lost', 'outOfOrder', 'rolledBack'] satisfies Field<Ledger>[],
-  actions: ['mayHaveMoreOvertaking'] satisfies Field<ActionReport['result']>[],
+  actions: ['mayHaveMoreOvertaking', 'paused', 'unconfigured', 'scheduled'] satisfies Field<
+    ActionReport['result'] & Waiting
+  >[],
   'relay-not-running': ['needsRing'] satisfies DiagnosticField<'relay-not-running'>[],
   'relay-crash-loop': ['restarts'] satisfies DiagnosticField<'relay-crash-loop'>[],
   'cleanup-behind': ['pass'] satisfies DiagnosticField<'cleanup-behind'>[],
