@@ -2,8 +2,8 @@ import { checkSelector, findPadding, type ErasureSelector, type SelectorNames } 
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { readAdoptedTables } from '../../store/adoption/adopted-tables.js'
-import { checkSearchText } from '../../store/erasure/erasure-sql.js'
-import { previewErasure } from '../../store/erasure/erasure.js'
+import { checkSearchText, type Erasure } from '../../store/erasure/erasure-sql.js'
+import { hasErasureStarted, previewErasure } from '../../store/erasure/erasure.js'
 import { checkSchemaVersion } from '../../store/meta/schema-version.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { detectEngineName } from '../../store/shared/engine-name.js'
@@ -63,6 +63,31 @@ async function checkPadding(
 
   const explanation = `No events match this exact value, but the trimmed value matches ${events}. Trim it and try again`
   throw new ConfigurationError(padding.field, `${padding.problem}. ${explanation}`)
+}
+
+/**
+ * Checks that an erasure still matches the events in its preview. Does nothing once the erasure has started because its
+ * own steps change the matches.
+ *
+ * @throws ConfigurationError if the matches have changed
+ */
+export async function checkMatchesUnchanged(
+  executor: SqlExecutor,
+  schema: string,
+  { selector, request }: Pick<Erasure, 'selector' | 'request'>,
+  digest: string,
+): Promise<void> {
+  if (await hasErasureStarted(executor, schema, request)) {
+    return
+  }
+
+  const preview = await previewErasure(executor, schema, selector)
+  if (preview.digest !== digest) {
+    throw new ConfigurationError(
+      'selector',
+      'the matching events changed after the preview, so nothing was erased. Preview them again',
+    )
+  }
 }
 
 /** Lists the adopted tables, which an erasure doesn't change. */

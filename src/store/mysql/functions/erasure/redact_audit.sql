@@ -29,9 +29,20 @@ BEGIN
     LIMIT c_page_rows
   ) page;
 
-  UPDATE JSON_TABLE(v_entries, '$[*]' COLUMNS (id BIGINT PATH '$')) item
+  -- An entry about an erased event lists fewer events than it counts: see forget_audited_events.sql.
+  SELECT JSON_ARRAYAGG(JSON_OBJECT('id', entry.id, 'selector', IF(
+    entry.events > (SELECT COUNT(*) FROM audit_events changed FORCE INDEX (audit_act) WHERE changed.act_id = entry.id),
+    p_selector,
+    narrow_selector(p_selector)
+  )))
+  INTO v_entries
+  FROM JSON_TABLE(v_entries, '$[*]' COLUMNS (id BIGINT PATH '$')) item
+  STRAIGHT_JOIN audit entry FORCE INDEX (PRIMARY)
+    ON entry.id = item.id;
+
+  UPDATE JSON_TABLE(v_entries, '$[*]' COLUMNS (id BIGINT PATH '$.id', selector JSON PATH '$.selector')) item
   STRAIGHT_JOIN audit entry FORCE INDEX (PRIMARY)
     ON entry.id = item.id
-  SET entry.reason = redact(entry.reason, p_selector),
-      entry.filter = redact_filter(entry.filter, p_selector, v_ids);
+  SET entry.reason = redact(entry.reason, item.selector),
+      entry.filter = redact_filter(entry.filter, item.selector, v_ids);
 END

@@ -19,7 +19,7 @@ BEGIN
   SELECT JSON_ARRAYAGG(name)
   INTO v_quoting
   FROM destinations
-  WHERE redact(error, p_selector) <> error
+  WHERE redact(error, narrow_selector(p_selector)) <> error
     AND (
       (destination_mode(failures, paused_until, error_code) = 'paused' AND error NOT REGEXP c_deployment)
       OR (CHAR_LENGTH(JSON_VALUE(p_selector, '$.value')) < c_min_value_chars) IS NOT TRUE

@@ -6,7 +6,7 @@ RETURNS JSON
 READS SQL DATA
 BEGIN
   DECLARE c_nil_id CHAR(36) DEFAULT '00000000-0000-0000-0000-000000000000';
-  DECLARE c_fields JSON DEFAULT JSON_ARRAY('aggregateId', 'orderingKey', 'eventType', 'after', 'sourceId');
+  DECLARE c_fields JSON DEFAULT JSON_ARRAY('aggregateId', 'orderingKey', 'eventType', 'eventTypes', 'after', 'sourceId');
 
   DECLARE v_filter JSON DEFAULT p_filter;
   DECLARE v_index INT DEFAULT 0;
@@ -17,7 +17,9 @@ BEGIN
     SET v_path = CONCAT('$.', JSON_UNQUOTE(JSON_EXTRACT(c_fields, CONCAT('$[', v_index, ']'))));
     SET v_text = JSON_UNQUOTE(JSON_EXTRACT(v_filter, v_path));
     IF v_text IS NOT NULL AND redact(v_text, p_selector) <> v_text THEN
-      SET v_filter = JSON_REPLACE(v_filter, v_path, '[erased]');
+      SET v_filter = JSON_REPLACE(v_filter, v_path, CAST(
+        IF(JSON_TYPE(JSON_EXTRACT(v_filter, v_path)) = 'ARRAY', '["[erased]"]', '"[erased]"') AS JSON
+      ));
     END IF;
     SET v_index = v_index + 1;
   END WHILE;

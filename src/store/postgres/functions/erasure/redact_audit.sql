@@ -11,6 +11,8 @@ SET plan_cache_mode = force_custom_plan
 AS $$
 DECLARE
   c_page_rows CONSTANT integer := 2000;
+  c_nil_id    CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
+  v_narrow    jsonb := narrow_selector(p_selector);
   v_ids       uuid[] := ARRAY(SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid));
   v_page      bigint[];
 BEGIN
@@ -22,10 +24,12 @@ BEGIN
     LIMIT c_page_rows
   );
 
+  -- An entry about an erased event lists the nil UUID in its place: see forget_audited_events.sql.
   UPDATE audit
-  SET
-    reason = redact(reason, p_selector),
-    filter = redact_filter(CAST(filter AS jsonb), p_selector, v_ids)
+  SET (reason, filter) = (
+    SELECT redact(reason, chosen.selector), redact_filter(CAST(filter AS jsonb), chosen.selector, v_ids)
+    FROM (SELECT CASE WHEN c_nil_id = ANY (event_ids) THEN p_selector ELSE v_narrow END AS selector) AS chosen
+  )
   WHERE id = ANY (v_page)
     AND (
       redact(reason, p_selector) <> reason

@@ -23,7 +23,7 @@ BEGIN
     ORDER BY name
     FOR UPDATE
   LOOP
-    CONTINUE WHEN (redact(v_destination.error, p_selector) <> v_destination.error) IS NOT TRUE;
+    CONTINUE WHEN (redact(v_destination.error, narrow_selector(p_selector)) <> v_destination.error) IS NOT TRUE;
     CONTINUE WHEN length(p_selector ->> 'value') < c_min_value_chars
       AND (destination_mode(v_destination, now()) <> 'paused' OR v_destination.error ~ c_deployment);
 

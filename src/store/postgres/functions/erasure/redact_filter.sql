@@ -11,9 +11,12 @@ DECLARE
   v_filter jsonb := p_filter;
   v_field  text;
 BEGIN
-  FOREACH v_field IN ARRAY ARRAY['aggregateId', 'orderingKey', 'eventType', 'after', 'sourceId'] LOOP
+  FOREACH v_field IN ARRAY ARRAY['aggregateId', 'orderingKey', 'eventType', 'eventTypes', 'after', 'sourceId'] LOOP
     IF redact(v_filter ->> v_field, p_selector) <> v_filter ->> v_field THEN
-      v_filter := v_filter || jsonb_build_object(v_field, CAST('[erased]' AS text));
+      v_filter := v_filter || jsonb_build_object(
+        v_field,
+        CAST(CASE jsonb_typeof(v_filter -> v_field) WHEN 'array' THEN '["[erased]"]' ELSE '"[erased]"' END AS jsonb)
+      );
     END IF;
   END LOOP;
 
