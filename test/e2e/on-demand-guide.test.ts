@@ -7,6 +7,7 @@ import { Template } from 'aws-cdk-lib/assertions'
 import { sql } from 'drizzle-orm'
 import { drizzle } from 'drizzle-orm/aws-data-api/pg'
 import { afterAll, expect, test, vi } from 'vitest'
+import type { OutboxRelay } from '../../lib/index.js'
 import { createDataApiDatabase, createRdsDataClient } from '../../src/client/drivers/data-api.js'
 import { createOutbox, type NewEvent } from '../../src/client/drivers/drizzle.js'
 import { startLocalConsumer, startLocalStack } from '../../src/local/index.js'
@@ -25,12 +26,14 @@ interface Environment {
   }
 }
 
+type Shop = Stack & { readonly outbox: OutboxRelay }
+
 const example = path.resolve('examples/serverless')
 const tempDir = await createTmpdir()
 afterAll(() => tempDir.remove())
 
-/** Applies the guide's `diff` blocks to the tutorial stack and synthesizes the result. */
-async function synthesizeOnDemandShop(): Promise<Template> {
+/** Applies the guide's `diff` blocks to the tutorial stack and returns the result. */
+async function createOnDemandShop(): Promise<Shop> {
   let source = await readFile(`${example}/lib/shop-stack.ts`, 'utf8')
   for (const diff of readCodeBlocks('docs/guide/profiles.md', 'diff')) {
     const before = diff.replaceAll(/^\+.*\n/gm, '').replaceAll(/^[ -]/gm, '')
@@ -44,12 +47,13 @@ async function synthesizeOnDemandShop(): Promise<Template> {
   await symlink(path.resolve('node_modules'), path.join(tempDir.directory, 'node_modules'))
   await writeFile(file, source.replaceAll(" from '.", ` from '${example}/lib/.`))
 
-  const { ShopStack } = (await import(file)) as { ShopStack: new (app: App, id: string) => Stack }
+  const { ShopStack } = (await import(file)) as { ShopStack: new (app: App, id: string) => Shop }
   const app = new App({ outdir: path.join(tempDir.directory, 'cdk.out'), context: { 'aws:cdk:bundling-stacks': [] } })
-  return Template.fromStack(new ShopStack(app, 'Shop'))
+  return new ShopStack(app, 'Shop')
 }
 
-const template = await synthesizeOnDemandShop()
+const shop = await createOnDemandShop()
+const template = Template.fromStack(shop)
 const functions = template.findResources('AWS::Lambda::Function') as Record<
   string,
   { Properties: { Environment: Environment } }
@@ -63,9 +67,8 @@ const relay = getVariables('Orders').OUTBOX_RELAY_FUNCTION
 const profile = getVariables(relay?.Ref).OUTBOX_PROFILE
 
 const DAY_SECONDS = 86_400
-const config = JSON.parse(await readFile(`${example}/outbox.json`, 'utf8')) as object
 const stack = await startLocalStack({
-  config: { ...config, profile, relay: longTimeouts },
+  config: { ...shop.outbox.localConfig, profile, relay: longTimeouts },
   port: 0,
   relays: 0,
   inbox: 'off',
@@ -89,7 +92,7 @@ const stock = await load('Stock', 'stock.ts', await stack.createUser({ role: 'sh
 const ordersSecret = await stack.createUser({ role: 'shop_orders' })
 const orders = await load('Orders', 'orders.ts', ordersSecret)
 const { orderPlaced } = (await import(`${example}/src/events.ts`)) as { orderPlaced: (order: object) => NewEvent }
-const consumer = await startLocalConsumer({ name: 'stock', from: 'bus', events: ['OrderPlaced'], handler: stock })
+const consumer = await startLocalConsumer({ name: 'stock', from: 'stock', handler: stock })
 
 afterAll(async () => {
   await consumer.stop()

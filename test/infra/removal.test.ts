@@ -1,4 +1,5 @@
 // Follows docs/operate/remove.md on the tutorial's two stacks and compares the templates of consecutive deployments.
+// Their consumers are moved to the bus first because a consumer from addConsumer is removed with the outbox.
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { App, Stack } from 'aws-cdk-lib'
@@ -75,21 +76,34 @@ function getAppResources({ Resources }: StackTemplate): Readonly<Record<string, 
 const guide = readFileSync('docs/operate/refactor-a-stack.md', 'utf8')
 const [, exportStatement = ''] = /`(this\.exportValue\(outbox\..*?)`/.exec(guide) ?? []
 
+const useConsumerQueue: readonly Edit[] = [
+  ['shop', 'readonly outbox =', "readonly bus = new EventBus(this, 'Bus')\n$&"],
+  ['shop', "bus: new EventBus(this, 'Bus')", 'bus: this.bus'],
+  ['shop', /outbox\.addConsumer.*/, ''],
+  ['warehouse', 'import type { OutboxRelay }', 'import { ConsumerQueue }'],
+  ['warehouse', 'outbox: OutboxRelay', '{ bus, outbox: { alarmTopic } }'],
+  [
+    'warehouse',
+    /outbox\.addConsumer.*/,
+    "new ConsumerQueue(this, 'PicksQueue', { from: bus, events: [orderPlaced], handler: picks, alarmTopic })",
+  ],
+]
 const useOwnTopic: readonly Edit[] = [
   ['shop', 'readonly bus =', "readonly alarmTopic = new Topic(this, 'Alarms')\n$&"],
+  ['shop', /^/, "import { Topic } from 'aws-cdk-lib/aws-sns'\n"],
   ['shop', 'const { alarmTopic } = outbox', 'const { alarmTopic } = this'],
   ['warehouse', 'outbox: { alarmTopic }', 'alarmTopic'],
 ]
 const keepExport: Edit = ['shop', 'const { alarmTopic } = this', `$&\n${exportStatement}`]
 const deleteConstruct: readonly Edit[] = [
   ['shop', /readonly outbox = new OutboxRelay[^]*?\n {2}\}\)/, ''],
-  ['shop', '{ cluster, bus, outbox }', '{ cluster, bus }'],
+  ['shop', '{ cluster, outbox }', '{ cluster }'],
   ['shop', '[migrate, outbox]', '[migrate]'],
 ]
 
-const original = await synthesize('original', [])
-const prepared = await synthesize('prepared', [...useOwnTopic, keepExport])
-const removed = await synthesize('removed', [...useOwnTopic, ...deleteConstruct])
+const original = await synthesize('original', useConsumerQueue)
+const prepared = await synthesize('prepared', [...useConsumerQueue, ...useOwnTopic, keepExport])
+const removed = await synthesize('removed', [...useConsumerQueue, ...useOwnTopic, ...deleteConstruct])
 
 describe("removing the outbox from the tutorial's app", () => {
   it.each(['shop', 'warehouse'] as const)(

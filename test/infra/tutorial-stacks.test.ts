@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import type { App, Stack } from 'aws-cdk-lib'
-import { Capture, Match, Template } from 'aws-cdk-lib/assertions'
+import { Match, Template } from 'aws-cdk-lib/assertions'
 import { expect, it, vi } from 'vitest'
 import { getWarningIds, temporaryApp } from './synthesis.js'
 
@@ -14,54 +14,37 @@ interface QueueProperties {
   readonly VisibilityTimeout: number
 }
 
-type StackClass = new (app: App, id: string, shop?: Stack) => Stack
+type AddStacks = (app: App) => Record<'shop' | 'warehouse', Stack>
 
-// Avoid static imports because the example is a separate TypeScript project.
-const folder = path.resolve('examples/serverless/lib')
-const { ShopStack } = (await import(`${folder}/shop-stack.ts`)) as { ShopStack: StackClass }
-const { WarehouseStack } = (await import(`${folder}/warehouse-stack.ts`)) as { WarehouseStack: StackClass }
-
-const tutorial = readFileSync('docs/start/tutorial.md', 'utf8')
-const readme = readFileSync('examples/serverless/README.md', 'utf8')
+// Avoid a static import because the example is a separate TypeScript project.
+const { addStacks } = (await import(path.resolve('examples/serverless/lib/stacks.ts'))) as { addStacks: AddStacks }
 
 const app = temporaryApp()
 app.node.setContext('aws:cdk:bundling-stacks', [])
-const shop = new ShopStack(app, 'Shop')
-const warehouse = new WarehouseStack(app, 'Warehouse', shop)
+const { shop, warehouse } = addStacks(app)
+const template = Template.fromStack(shop)
 
-/** Returns the retry settings of the stack's only consumer queue. */
-function getRetries(stack: Stack): { readonly attempts: number; readonly delayMinutes: number } {
-  const hasRedrivePolicy = { Properties: { RedrivePolicy: Match.anyValue() } }
-  const queues = Object.values(Template.fromStack(stack).findResources('AWS::SQS::Queue', hasRedrivePolicy))
-  expect(queues).toHaveLength(1)
+/** Returns the time from a consumer's first attempt to its last. */
+function getRetryHours(consumer: string): number {
+  const queues = template.findResources('AWS::SQS::Queue', { Properties: { RedrivePolicy: Match.anyValue() } })
+  const [, queue] = Object.entries(queues).find(([id]) => id.includes(consumer))!
 
-  const { RedrivePolicy, VisibilityTimeout } = queues[0]!.Properties as QueueProperties
-  return { attempts: RedrivePolicy.maxReceiveCount, delayMinutes: VisibilityTimeout / 60 }
+  const { RedrivePolicy, VisibilityTimeout } = queue['Properties'] as QueueProperties
+  return ((RedrivePolicy.maxReceiveCount - 1) * VisibilityTimeout) / 3600
 }
 
-it("the tutorial states the stock consumer's attempts and the time until its dead letter", () => {
-  const { attempts, delayMinutes } = getRetries(shop)
-
-  expect(tutorial).toContain(`fails ${attempts} times, ${delayMinutes} minutes apart`)
-  // SQS moves the message only after the last attempt's visibility timeout.
-  expect(tutorial).toContain(`After about ${attempts * delayMinutes} minutes`)
+it.each([
+  ['docs/start/tutorial.md', 'stock'],
+  ['examples/serverless/README.md', 'warehouse'],
+])('%s states how long the %s consumer retries', (page, consumer) => {
+  expect(readFileSync(page, 'utf8')).toContain(` ${getRetryHours(consumer)} hours`)
 })
 
-it("the example's README states the time until the warehouse consumer's last attempt", () => {
-  const { attempts, delayMinutes } = getRetries(warehouse)
+it("the tutorial's outbox checks both consumers for missed events", () => {
+  const consumers = { stock: ['OrderPlaced'], warehouse: ['OrderPlaced'] }
+  const Variables = { OUTBOX_EXPECTED_CONSUMERS: Match.serializedJson(Match.objectLike({ consumers })) }
 
-  const retryHours = ((attempts - 1) * delayMinutes) / 60
-  expect(readme).toContain(`gives you ${retryHours} hours`)
-})
-
-it("the tutorial's missedAfter outlasts the stock consumer's retries", () => {
-  const declaration = new Capture()
-  const Variables = { OUTBOX_EXPECTED_CONSUMERS: declaration }
-  Template.fromStack(shop).hasResourceProperties('AWS::Lambda::Function', { Environment: { Variables } })
-  const { afterSeconds } = JSON.parse(declaration.asString()) as { afterSeconds: number }
-
-  const { attempts, delayMinutes } = getRetries(shop)
-  expect(afterSeconds).toBeGreaterThan(attempts * delayMinutes * 60)
+  template.hasResourceProperties('AWS::Lambda::Function', { Environment: { Variables } })
 })
 
 it("the tutorial's stacks have no warnings", () => {

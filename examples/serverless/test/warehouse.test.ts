@@ -6,7 +6,7 @@ const shop = await startShop()
 
 test('lists each order for a product once, in the order they were placed', async () => {
   for (const quantity of [3, 1, 2]) await shop.putOrder(randomUUID(), { sku: 'book', quantity })
-  const batch = await shop.deliver('ordered')
+  const batch = await shop.deliver('warehouse')
 
   expect(await shop.warehouse(batch)).toEqual({ batchItemFailures: [] })
   expect(await shop.warehouse(batch)).toEqual({ batchItemFailures: [] })
@@ -15,7 +15,7 @@ test('lists each order for a product once, in the order they were placed', async
 
 test('leaves an order in the queue until it can be handled', async () => {
   await shop.putOrder(randomUUID(), { sku: 'book', quantity: 1 })
-  const batch = await shop.deliver('ordered')
+  const batch = await shop.deliver('warehouse')
 
   await shop.query('REVOKE INSERT ON picks FROM shop_warehouse')
   expect((await shop.warehouse(batch)).batchItemFailures).toHaveLength(1)

@@ -66,7 +66,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
 
   const readCredentials = () =>
     Promise.all(
-      ['OrdersUsershopordersSecret', 'StockUsershopstockSecret'].map(async (name) => {
+      ['OrdersUsershopordersSecret', 'StockConsumerUsershopstockSecret'].map(async (name) => {
         const SecretId = await getPhysicalId('AWS::SecretsManager::Secret', name)
         const { SecretString = '' } = await new SecretsManagerClient(clientOptions).send(
           new GetSecretValueCommand({ SecretId }),
@@ -147,8 +147,11 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
         assert.match(await putOrder(), /^200 /)
         assert.deepEqual(await site.row('SELECT count(*)::text AS events FROM outbox.events'), { events: '1' })
 
-        const QueueUrl = await getPhysicalId('AWS::SQS::Queue', 'StockQueue')
-        await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: await account.received(copies, orderId) }))
+        // Use a new deduplication ID so that the inbox skips the copy instead of the FIFO queue.
+        const QueueUrl = await getPhysicalId('AWS::SQS::Queue', 'OutboxConsumerstockfifo')
+        const { detail } = JSON.parse(await account.received(copies, orderId)) as { detail: object }
+        const copy = { MessageBody: JSON.stringify(detail), MessageGroupId: 'book', MessageDeduplicationId: 'copy' }
+        await sqs.send(new SendMessageCommand({ QueueUrl, ...copy }))
         await waitFor('an empty queue', { seconds: TICK_SECONDS, signal }, async () => {
           const { Attributes = {} } = await sqs.send(
             new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ['All'] }),
@@ -201,10 +204,10 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
           `${Connect} ${local} ${keys}; npx --no-install aurora-outbox-relay show ${id}`,
         )
 
-        for (const destination of ['bus', 'ordered']) {
+        for (const destination of ['bus', 'stock', 'warehouse']) {
           assert.match(output, new RegExp(`^${destination} +delivered`, 'm'))
         }
-        return 'delivered at bus and ordered'
+        return 'delivered at bus, stock and warehouse'
       },
     },
     {
