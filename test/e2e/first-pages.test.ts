@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import path from 'node:path'
 import { SQS } from '@aws-sdk/client-sqs'
 import { CfnOutput, Duration, Stack } from 'aws-cdk-lib'
-import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
+import { Annotations, Match } from 'aws-cdk-lib/assertions'
 import { Vpc } from 'aws-cdk-lib/aws-ec2'
 import { EventBus } from 'aws-cdk-lib/aws-events'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
@@ -12,13 +12,13 @@ import { afterAll, expect, test, vi } from 'vitest'
 import * as z from 'zod'
 import * as constructs from '../../lib/index.js'
 import * as library from '../../src/client/drivers/data-api.js'
-import { compilePattern } from '../../src/local/eventbridge/pattern.js'
 import { startLocalStack } from '../../src/local/index.js'
 import { blocksBelow } from '../support/commands/manual-steps.js'
 import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 import { runExample } from '../support/manual/run-example.js'
 
+const INSTALL = 'docs/start/install.md'
 const DEPLOY = 'docs/start/deploy.md'
 const WRITE = 'docs/start/write-events.md'
 const CONSUME = 'docs/start/consume-events.md'
@@ -33,26 +33,17 @@ class InlineFunction extends LambdaFunction {
   }
 }
 
-// Build one stack from the guides, and record the props that the local stack has to repeat.
+// Build one stack from the guides.
 const assembly = createSuiteFolder()
 const shop = new Stack(createApp(assembly), 'Shop')
-const OutboxRelay = vi.fn(function (scope: Stack, id: string, props: constructs.OutboxRelayProps) {
-  return new constructs.OutboxRelay(scope, id, props)
-})
-const DataApiUser = vi.fn(function (scope: Stack, id: string, props: constructs.DataApiUserProps) {
-  return new constructs.DataApiUser(scope, id, props)
-})
-const declaration = getCode(CONSUME, '## Connect the queue', 'js')
 const stackCode = [
-  getCode(DEPLOY, '## Add the construct to your CDK app').replace('alarms: {', `alarms: { ${declaration}`),
+  getCode(DEPLOY, '## Add the construct to your CDK app'),
   getCode(WRITE, USER_HEADING),
   getCode(CONSUME, '## Connect the queue'),
   getCode('docs/operate/cli-tasks.md', '## Set up on-call access'),
 ]
 await runExample(stackCode.join('\n').replaceAll('(this,', '(shop,'), {
   ...constructs,
-  OutboxRelay,
-  DataApiUser,
   CfnOutput,
   Duration,
   EventBus,
@@ -68,14 +59,9 @@ await runExample(stackCode.join('\n').replaceAll('(this,', '(shop,'), {
     enableDataApi: true,
   }),
 })
-const { source, routes } = OutboxRelay.mock.calls[0]![2]
-const [ordersUser, stockUser] = DataApiUser.mock.calls.map(([, , { role, inbox }]) => ({ role, inbox }))
-const [rule] = Object.values(Template.fromStack(shop).findResources('AWS::Events::Rule'))
-const { EventPattern } = rule!['Properties'] as { EventPattern: unknown }
-const matchesRule = compilePattern(JSON.stringify(EventPattern))
+const outbox = shop.node.findChild('Outbox') as constructs.OutboxRelay
 
-const config = { source, routes, destinations: { bus: { type: 'eventbridge', create: {} } } } as const
-const stack = await startLocalStack({ config, port: 0, relays: 0, inbox: 'off' })
+const stack = await startLocalStack({ config: outbox.localConfig, port: 0, relays: 0, inbox: 'off' })
 afterAll(() => stack.stop())
 vi.stubEnv('AWS_PROFILE', undefined)
 for (const [name, value] of Object.entries(stack.environment)) {
@@ -85,8 +71,8 @@ afterAll(() => vi.unstubAllEnvs())
 
 const owner = library.createDataApiDatabase()
 const execute = (sql: string) => owner.execute({ sql, repeatable: true })
-const ordersSecret = await stack.createUser(ordersUser!)
-const stockSecret = await stack.createUser(stockUser!)
+const ordersSecret = await stack.createUser({ role: 'shop_orders' })
+const stockSecret = await stack.createUser({ role: 'shop_stock', inbox: true })
 
 // The tables come from the tutorial, and the grants come from the guides.
 const migrationsFile = path.resolve('examples/serverless/src/migration/migrations.ts')
@@ -105,19 +91,23 @@ function runAs(secretArn: string, code: string): Promise<unknown> {
   return runExample(code, { ...library, randomUUID, SQS, z })
 }
 
-/** Runs the relay, and returns the messages that the consumer's rule would send to its queue. */
+/** Runs the relay and returns the messages in the consumer's queue. */
 async function deliver() {
   await stack.invoke('relay')
-  const { Records } = await stack.receive('bus')
-  return { Records: Records.filter(({ body }) => matchesRule(JSON.parse(body))) }
+  return stack.receive('stock')
+}
+
+/** Returns a service that runs the double-quoted `INSERT` from a shell command. */
+function buildInsertService(commands: readonly string[]): string {
+  const [insert] = /"INSERT INTO .*"/.exec(commands.join('\n'))!
+  return `await createDataApiDatabase().transaction((tx) => tx.execute(${insert}))`
 }
 
 const firstWrite = getCode(WRITE, '# Write events')
 const [defineEvent, writeTyped] = getCode(WRITE, '## Typed events').replace('export ', '').split('\nawait ')
-const [, firstInsert] = /--sql (".*")/.exec(getCode(DEPLOY, '## Send the first event', 'sh'))!
 const writers = {
-  "the README's service": getCode('README.md', '## Write an event'),
-  "the deploy guide's INSERT": `await createDataApiDatabase().transaction((tx) => tx.execute(${firstInsert}))`,
+  "the install guide's INSERT": buildInsertService(blocksBelow(INSTALL, '## Send your first event', 'sh')),
+  "the deploy guide's INSERT": buildInsertService(blocksBelow(DEPLOY, '## Send the first event', 'sh')),
   "the write guide's service": firstWrite,
   "the write guide's typed event": defineEvent! + firstWrite.replace(/outbox\.write\(.*/, writeTyped!),
 }
@@ -133,7 +123,7 @@ test("the guides' stack has no warnings", () => {
 })
 
 test.each([
-  ["the README's service", 'first handler'],
+  ["the install guide's INSERT", 'first handler'],
   ["the deploy guide's INSERT", 'first handler'],
   ["the write guide's service", 'first handler'],
   ["the write guide's typed event", 'first handler'],
