@@ -72,7 +72,7 @@ test('outbox release --dry-run reports how many events would overtake the failed
   )
 
   expect(err).toMatch(
-    /^outbox: risk: .*\noutbox: the filter matches events since \S+Z\noutbox: 2 later events would be delivered ahead of it\n$/,
+    /^outbox: risk: .*\noutbox: 2 later events would be delivered ahead of it\noutbox: the filter matches events since \S+Z\n$/,
   )
 })
 

@@ -125,7 +125,7 @@ describe('a correct program', () => {
   it('can pass settings, credentials and its own environment to the local functions', () => {
     vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'on')
     onTestFinished(() => void vi.unstubAllEnvs())
-    const hook = { type: 'webhook', url: 'https://example.com', secretEnv: 'OUTBOX_HOOK_KEY' } as const
+    const hook = { type: 'webhook', url: 'https://localhost', secretEnv: 'OUTBOX_HOOK_KEY' } as const
     const environment = {
       OUTBOX_RING_AFTER_COMMIT: 'on',
       OUTBOX_CLEANUP_ROWS: '5',
