@@ -46,7 +46,7 @@ function createShopWithConsumers() {
 it("the replay destinations in replay.md let the relay send to each consumer's queue", () => {
   const { stack, outbox, stockQueue } = createShopWithConsumers()
   const steps = `(function () { ${inSameStack}; ${fillInPlaceholders(inOtherStack, { 'queue ARN': warehouseArn })} }).call(stack)`
-  runInNewContext(steps, { stack, outbox, stockQueue, Queue })
+  runInNewContext(steps, { stack, outbox, stock: stockQueue, Queue })
 
   const granted = JSON.stringify(findRoleStatements(Template.fromStack(stack), 'OutboxRelay', 'sqs:SendMessage'))
   expect(granted).toContain(warehouseArn)

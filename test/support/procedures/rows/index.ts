@@ -8,6 +8,7 @@ import { destinationRows } from './destinations.js'
 import { missedEventsRows } from './missed-events.js'
 import { mistakeRows } from './mistakes.js'
 import { moveRows } from './moves.js'
+import { orderedReplayRows } from './ordered-replays.js'
 import { replayRows } from './replays.js'
 import { wrongReplayRows } from './wrong-replay.js'
 
@@ -15,6 +16,7 @@ export const rows: readonly Row[] = [
   ...actionRows,
   ...destinationRows,
   ...replayRows,
+  ...orderedReplayRows,
   ...wrongReplayRows,
   ...consumerRows,
   ...missedEventsRows,

@@ -10,6 +10,7 @@ import {
 } from '../event-types.js'
 import { type Incident, nothing, type Reader, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
+import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
 
 interface Mistake extends Pick<Incident, 'intended' | 'reorderedAt'> {
   /** The consumer that missed events. */
@@ -23,28 +24,38 @@ interface Mistake extends Pick<Incident, 'intended' | 'reorderedAt'> {
 function buildRepairRow(title: string, makeMistake: (shop: Shop) => Promise<Mistake>): Row {
   return {
     title: `a mistake is repaired after ${title}`,
-    section: 'operate/replay.md#Repair a mistake',
+    section: ['operate/replay.md#Repair a mistake', REPLAY_STEPS],
     async cause(shop) {
       const date = await shop.now()
       const { consumer, destination, correct, copyRecords = nothing, ...expectations } = await makeMistake(shop)
-      const omitOtherTypes = () => {
-        shop.consumer(consumer).handlers = { '*': 'omit', ...shop.consumer(consumer).handlers }
+      const values = { '<name>': destination, '<start>': date, '<target>': consumer }
+      const addTypes = () => {
+        const types = Object.keys(shop.consumer(consumer).handlers).filter((type) => type !== '*')
+        values['<target>'] += types.map((type) => ` --type ${type}`).join('')
       }
-      const repeatReplay = async ({ commands, run }: Reader) => {
-        await shop.passADay()
-        await run(commands[0]!.code)
+      let repeatReplay: () => unknown = nothing
+      const planSecondReplay = ({ commands, run }: Reader) => {
+        repeatReplay = () => run(commands.find(({ code }) => code.startsWith('outbox replay'))!.code)
       }
 
       return {
         ...expectations,
-        values: { '<name>': destination, '--to': consumer, '<date>': date },
+        values,
         prose: [
-          [/Correct the routes/, correct],
-          [/add `'\*': null`/, omitOtherTypes],
-          [/queue a destination/, () => shop.deploy({ [consumer]: shop.targets.destinationOf(consumer) })],
+          [/correct the routes/, correct],
           [/copy its inbox records/, copyRecords],
-          [/repeat the replay/, repeatReplay],
+          [/repeat the replay/, planSecondReplay],
+          ...followReplaySteps({
+            isOrdered: false,
+            addDestination: () => shop.deploy({ [consumer]: shop.targets.destinationOf(consumer) }),
+            addOptions: addTypes,
+          }),
+          [/Add `--type` for each/, nothing],
         ],
+        async afterwards() {
+          await shop.passADay()
+          await repeatReplay()
+        },
       }
     },
   }
