@@ -41,6 +41,19 @@ test('the migrator keeps a view column and a function overload added by a future
   expect(await query(sql, operator)).toEqual([{ later: 1 }])
 })
 
+test('an upgrade drops the retired functions, and stops a release that calls them with a clear error', async () => {
+  const schema = newSchema()
+  await released.migrate(database, context(schema))
+  const retiredFunctions = `SELECT proname FROM pg_proc
+    WHERE pronamespace = to_regnamespace('${schema}') AND proname IN ('cleanup', 'doctor')`
+  expect(await query(retiredFunctions)).toHaveLength(2)
+
+  await converge(schema)
+
+  expect(await query(retiredFunctions)).toEqual([])
+  await expect(released.migrate(database, context(schema))).rejects.toThrow('0.5.0 or later')
+})
+
 test('the migrator restores revoked grants and keeps grants to other roles', async () => {
   const schema = await install()
   await query(`REVOKE ALL ON ALL TABLES IN SCHEMA ${schema} FROM outbox_writer`)
