@@ -4,7 +4,12 @@ import { cp, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { GetFunctionConfigurationCommand, InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
-import { GetQueueAttributesCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
+import {
+  GetQueueAttributesCommand,
+  SendMessageCommand,
+  SetQueueAttributesCommand,
+  SQSClient,
+} from '@aws-sdk/client-sqs'
 import { root } from '../../../scripts/build.mjs'
 import { waitFor } from '../../../scripts/support/poll.js'
 import { mustSucceed, getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
@@ -43,6 +48,8 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
     assert(found, `the stack has no ${type} named ${name}`)
     return found.physicalId
   }
+
+  const getStockQueueUrl = () => getPhysicalId('AWS::SQS::Queue', 'OutboxConsumerstockfifoQueue')
 
   /** MiniStack serves function URLs under a path. It requires a signature but doesn't verify it. */
   async function putOrder(id = orderId): Promise<string> {
@@ -125,6 +132,9 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
         await site.row(`
           INSERT INTO outbox.inbox_events (consumer, event_id, handled_at) VALUES ('stock', 'old', now() - interval '31 days')
           RETURNING event_id`)
+        // The lost response fails the consumer's first attempt. Don't wait three minutes for the second.
+        const Attributes = { VisibilityTimeout: '10' }
+        await sqs.send(new SetQueueAttributesCommand({ QueueUrl: await getStockQueueUrl(), Attributes }))
         await callFaultsApi({ method: 'PUT', body: JSON.stringify({ rules }) })
 
         const response = await putOrder()
@@ -148,7 +158,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
         assert.deepEqual(await site.row('SELECT count(*)::text AS events FROM outbox.events'), { events: '1' })
 
         // Use a new deduplication ID so that the inbox skips the copy instead of the FIFO queue.
-        const QueueUrl = await getPhysicalId('AWS::SQS::Queue', 'OutboxConsumerstockfifo')
+        const QueueUrl = await getStockQueueUrl()
         const { detail } = JSON.parse(await account.received(copies, orderId)) as { detail: object }
         const copy = { MessageBody: JSON.stringify(detail), MessageGroupId: 'book', MessageDeduplicationId: 'copy' }
         await sqs.send(new SendMessageCommand({ QueueUrl, ...copy }))
