@@ -56,15 +56,15 @@ async function inTransaction(work: (tx: Connection) => Promise<unknown>): Promis
 }
 
 const consumer = 'plans'
-const drizzle = (
-  isMysql ? drizzleOnMysql2(mysqlPool.promise()) : drizzleOnPg(pgPool)
-) as onDrizzle.DrizzleDatabase<never>
+const drizzle = (isMysql
+  ? drizzleOnMysql2(mysqlPool.promise())
+  : drizzleOnPg(pgPool)) as unknown as onDrizzle.DrizzleDatabase<never>
 const dialect = isMysql ? new MysqlDialect({ pool: mysqlPool }) : new PostgresDialect({ pool: pgPool })
 const kysely = new Kysely<object>({ dialect })
 
 const driver: Library = {
   createOutbox: onDriver.createOutbox,
-  createInbox: () => onDriver.createInbox({ consumer, database: pool as never }) as Inbox<never>,
+  createInbox: () => onDriver.createInbox({ consumer, database: pool as never }) as never,
   transaction: inTransaction as Library['transaction'],
   send: (tx: Connection, sql) => tx.query(sql),
 }
@@ -83,7 +83,7 @@ const libraries: Readonly<Record<string, Library>> = {
   },
   Kysely: {
     createOutbox: onKysely.createOutbox,
-    createInbox: () => onKysely.createInbox({ consumer, database: kysely }) as Inbox<never>,
+    createInbox: () => onKysely.createInbox({ consumer, database: kysely }) as never,
     transaction: (work) => kysely.transaction().execute(work as never),
     send: (tx, sql) => kyselySql.raw(sql).execute(tx),
   },
@@ -180,7 +180,7 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
 
   test('one event without an idempotency key is written with a plain INSERT', async () => {
     const query = vi.spyOn(
-      findOwner((isMysql ? mysql.Connection : pg.Client).prototype as Connection, 'query'),
+      findOwner((isMysql ? mysql.Connection : pg.Client).prototype as unknown as Connection, 'query'),
       'query',
     )
     onTestFinished(() => query.mockRestore())
@@ -224,7 +224,7 @@ describe.each(Object.entries(libraries))('with %s', (_, library) => {
     const outbox = library.createOutbox()
     await library.transaction((tx) => outbox.write(tx, build()))
     const statusQueries = library.createOutbox === onSql.createOutbox ? 1 : 0
-    const prototype = (isMysql ? mysql.Connection : pg.Client).prototype as Connection
+    const prototype = (isMysql ? mysql.Connection : pg.Client).prototype as unknown as Connection
 
     await library.transaction(async (tx) => {
       const query = vi.spyOn(findOwner(prototype, 'query'), 'query')
