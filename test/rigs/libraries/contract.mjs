@@ -143,6 +143,26 @@ const checks = {
     })
     return { effects: 1, events: 1 }
   },
+  // The rollback overtakes a failing write that's queued behind other statements, while a request waits for the pool.
+  async 'write-overtaken'(t) {
+    if (adapter !== 'kysely') {
+      return undefined
+    }
+
+    // Occupy the pool's other connection.
+    await t.begin(async () => {
+      for (const queued of [0, 2, 4]) {
+        const started = Promise.withResolvers()
+        const declined = t.begin((tx) => {
+          const statements = Array.from({ length: queued }, () => t.run(tx, 'SELECT 1'))
+          started.resolve(Promise.allSettled([...statements, t.failWrite(tx)]))
+          throw failure
+        })
+        await Promise.all([captureError(() => declined), t.begin((tx) => started.promise.then(() => t.add(tx)))])
+      }
+    })
+    return { effects: 3 }
+  },
   async 'write-rolled-back'(t) {
     await expectError(
       () => t.begin((tx) => t.write(tx).then(() => Promise.reject(failure))),
