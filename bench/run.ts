@@ -14,6 +14,9 @@ interface Options {
   readonly rounds: number
   readonly json?: string
   readonly chart?: string
+  readonly against?: string
+  readonly match?: RegExp
+  readonly cache?: string
 }
 
 function parsePositiveNumber(text: string): number {
@@ -30,8 +33,11 @@ const command = new Command('npm run bench --')
   .option('--rounds <number>', 'interleaved rounds, of which the median counts', parsePositiveNumber, 3)
   .option('--json <file>', 'also writes the results as JSON')
   .option('--chart <file>', 'also draws the relay beside its peers, as SVG')
+  .option('--against <folder>', 'interfaces: compares with this build instead of the plain baselines')
+  .option('--match <pattern>', 'interfaces: runs only the matching cases', (pattern) => new RegExp(pattern))
+  .option('--cache <folder>', 'interfaces: keeps the installed libraries for the next run')
   .parse()
-const { scale, rounds, json, chart } = command.opts<Options>()
+const { scale, json, chart, ...suiteOptions } = command.opts<Options>()
 
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
@@ -45,7 +51,7 @@ for (const name of command.args.length === 0 ? allSuites : command.args) {
   try {
     const { suite } = (await import(`./suites/${name}.js`)) as { readonly suite: Suite }
     const measured = await withTools(name, (tools) =>
-      suite({ ...tools, rounds, size: (full) => Math.ceil(full * scale) }),
+      suite({ ...tools, ...suiteOptions, size: (full) => Math.ceil(full * scale) }),
     )
 
     const suiteResults = measured.map((result) => ({ suite: name, ...result }))

@@ -24,6 +24,10 @@ export interface SuiteContext extends RunTools {
   readonly rounds: number
   /** Multiplies a default size by the `--scale` option. */
   readonly size: (full: number) => number
+  /** The options that only the `interfaces` suite uses. */
+  readonly against?: string | undefined
+  readonly match?: RegExp | undefined
+  readonly cache?: string | undefined
 }
 
 /** Each file in suites/ exports one of these as `suite`. */
