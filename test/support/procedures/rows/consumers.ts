@@ -3,26 +3,15 @@ import { fillInPlaceholders } from '../../commands/manual-steps.js'
 import { DECLARATION_STEP } from '../event-types.js'
 import { nothing, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
+import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
 
 const page = 'operate/replay.md'
 const LONG_AGO = '2020-01-01'
 
 const addDestination = (shop: Shop, name: string) => () => shop.deploy({ [name]: shop.targets.destinationOf(name) })
 
-/** What the reader of "Dropped events" does for a consumer that has had no events from `source` since `start`. */
-function droppedEvents(shop: Shop, source: string, consumer: string, start: string, reconnect: () => Promise<void>) {
-  const values = { '<name>': source, '--to': consumer, '<start>': start, '<end>': '' }
-  const repair = async () => {
-    await reconnect()
-    values['<end>'] = await shop.now()
-  }
-  const prose = [
-    [/aws sqs get-queue-attributes/, nothing],
-    [/Allow the bus or topic to send/, repair],
-    [/Make the consumer's queue a destination/, addDestination(shop, consumer)],
-  ] as const
-  return { values, prose }
-}
+const DROPPED_EVENTS = ['operate/runbook.md#Dropped events', REPLAY_STEPS]
+const SKIP_QUEUE_ATTRIBUTES = [/aws sqs get-queue-attributes/, nothing] as const
 
 export const consumerRows: readonly Row[] = [
   {
@@ -56,27 +45,45 @@ export const consumerRows: readonly Row[] = [
   },
   {
     title: "a bus has dropped one subscriber's events",
-    section: 'operate/runbook.md#Dropped events',
+    section: DROPPED_EVENTS,
     async cause(shop) {
       const start = await shop.now()
       await shop.targets.disableRule('stock', 'bus')
       await shop.writeBacklog({ type: 'OrderPlaced', destination: 'bus' })
-      const { values, prose } = droppedEvents(shop, 'bus', 'stock', start, () => shop.targets.addRule('stock', 'bus'))
-      return { values, prose: [...prose, [/outbox pause/, nothing], [/outbox resume/, nothing]] }
+
+      return {
+        values: { '<name>': 'bus', '<target>': 'stock', '<start>': start },
+        prose: [
+          SKIP_QUEUE_ATTRIBUTES,
+          ...followReplaySteps({
+            isOrdered: false,
+            fix: () => shop.targets.addRule('stock', 'bus'),
+            addDestination: addDestination(shop, 'stock'),
+          }),
+        ],
+      }
     },
   },
   {
     title: "a topic has dropped a FIFO consumer's events",
-    section: 'operate/runbook.md#Dropped events',
+    section: DROPPED_EVENTS,
     async cause(shop) {
       const start = await shop.now()
       const mail = shop.consumer('mail')
       // Messages sent before the repair never reach the consumer.
       mail.isRunning = false
-      return droppedEvents(shop, 'ordered', 'mail', start, async () => {
+      const fix = async () => {
         await mail.purge()
         mail.isRunning = true
-      })
+      }
+
+      return {
+        values: { '<name>': 'ordered', '<target>': 'mail', '<start>': start },
+        prose: [
+          SKIP_QUEUE_ATTRIBUTES,
+          ...followReplaySteps({ isOrdered: true, fix, addDestination: addDestination(shop, 'mail') }),
+        ],
+      }
     },
   },
   {

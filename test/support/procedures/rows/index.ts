@@ -9,6 +9,7 @@ import { missedEventsRows } from './missed-events.js'
 import { mistakeRows } from './mistakes.js'
 import { moveRows } from './moves.js'
 import { orderedReplayRows } from './ordered-replays.js'
+import { releaseRows } from './releases.js'
 import { replayRows } from './replays.js'
 import { wrongReplayRows } from './wrong-replay.js'
 
@@ -19,6 +20,7 @@ export const rows: readonly Row[] = [
   ...orderedReplayRows,
   ...wrongReplayRows,
   ...consumerRows,
+  ...releaseRows,
   ...missedEventsRows,
   ...changeRows,
   ...connectionRows,

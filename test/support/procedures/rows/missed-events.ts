@@ -5,6 +5,7 @@ import { addSubscriber, DECLARATION_STEP, limitToTypes } from '../event-types.js
 import { parseSectionCommands, readSections } from '../manual.js'
 import { nothing, type Reader, type Row, without } from '../row.js'
 import type { Shop } from '../shop.js'
+import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
 
 const runbook = 'operate/runbook.md'
 
@@ -46,10 +47,15 @@ async function loseEvents(shop: Shop) {
 
 const expectCleared = (shop: Shop) => async () => expect(await readMissedCheck(shop)).toMatchObject({ ok: true })
 
+const findMissedReplay = ({ commands }: Reader) => commands.find(({ code }) => code.includes('--missed-by'))!.code
+
+/** The reader runs this command later, in place of the replay in `REPLAY_STEPS`. */
+const DEFER_MISSED_REPLAY = [/outbox replay --missed-by/, nothing] as const
+
 export const missedEventsRows: readonly Row[] = [
   {
     title: 'the events that a consumer missed are replayed to its queue',
-    section: `${runbook}#Missed events`,
+    section: [`${runbook}#Missed events`, REPLAY_STEPS],
     async cause(shop) {
       const { from, addDestination } = await loseEvents(shop)
       // This subscriber has no records of the events, so a replay to the bus would apply them.
@@ -58,18 +64,20 @@ export const missedEventsRows: readonly Row[] = [
       return {
         values: { '<consumer>': 'stock', '<target>': 'stock', '<from>': from },
         prose: [
-          [/outbox pause/, nothing],
-          [/Fix the cause/, nothing],
-          [/a destination for the consumer's own queue/, addDestination],
-          [/Wait for the consumer/, expectCleared(shop)],
-          [/outbox resume/, nothing],
+          DEFER_MISSED_REPLAY,
+          ...followReplaySteps({
+            isOrdered: false,
+            addDestination,
+            replay: (reader) => reader.run(findMissedReplay(reader)),
+          }),
         ],
+        afterwards: expectCleared(shop),
       }
     },
   },
   {
     title: 'the events that a FIFO consumer missed are replayed in order while another destination has a backlog',
-    section: [`${runbook}#Missed events`, `${runbook}#Skipped events`],
+    section: [`${runbook}#Missed events`, `${runbook}#Skipped events`, REPLAY_STEPS],
     async cause(shop) {
       const addDestination = await declareConsumer(shop, 'mail')
       const mail = shop.consumer('mail')
@@ -82,20 +90,15 @@ export const missedEventsRows: readonly Row[] = [
         mail.isRunning = true
       }
       // The shop's other events are still queued at the paused archive.
-      const replay = async ({ text, commands, run }: Reader) => {
-        expect(text).toContain('Replace `--from` with `--destination`')
-        const { code } = commands.find((command) => command.code.startsWith('outbox replay'))!
-        await run(code.replace('--from "<from>"', '--destination ordered'))
+      const replay = async (reader: Reader) => {
+        expect(reader.text).toContain('Replace `--from` with `--destination`')
+        await reader.run(findMissedReplay(reader).replace('--from "<from>"', '--destination ordered'))
       }
 
       return {
         values: { '<name>': 'ordered', '<consumer>': 'mail', '<target>': 'mail' },
-        prose: [
-          [/Fix the cause/, fix],
-          [/a destination for the consumer's own queue/, addDestination],
-          [/outbox replay/, replay],
-          [/Wait for the consumer/, expectCleared(shop)],
-        ],
+        prose: [DEFER_MISSED_REPLAY, ...followReplaySteps({ isOrdered: true, fix, addDestination, replay })],
+        afterwards: expectCleared(shop),
       }
     },
   },
@@ -124,7 +127,7 @@ export const missedEventsRows: readonly Row[] = [
       )!
 
       return {
-        values: { '<source>': 'bus', '<target>': 'search', '<from>': from, '<until>': until },
+        values: { '<source>': 'bus', '<target>': 'search', '<type>': 'OrderPlaced', '<from>': from, '<until>': until },
         prose: [
           [
             /Check the consumer's data for that event/,
