@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { ConfigurationError, OutboxError } from '../core/model/errors.js'
+import { ConfigurationError, OutboxError, SqlError } from '../core/model/errors.js'
+import { isUnresolved } from '../operations/actions/execute.js'
 import { errorLine } from '../operations/format/error-line.js'
-import type { CallName } from './contract.js'
+import type { CallName, ErrorReply } from './contract.js'
 import { handleCall, isCall, type ConsoleContext } from './handlers.js'
 import type { SignIn } from './sign-in.js'
 
@@ -90,11 +91,15 @@ async function respond(outbox: ConsoleContext, signIn: SignIn | null, request: P
 }
 
 function toErrorResponse(error: unknown): PageResponse {
+  if (isUnresolved(error) || (error instanceof SqlError && error.kind === 'ambiguous')) {
+    return buildJsonResponse(500, { error: errorLine(error), isUnresolved: true } satisfies ErrorReply)
+  }
   if (error instanceof OutboxError) {
     return buildErrorResponse(error instanceof ConfigurationError ? 400 : 500, errorLine(error))
   }
   // Return only the name of an unexpected error because its message may contain event data.
-  return buildErrorResponse(500, `the console failed with ${error instanceof Error ? error.name : 'an unknown error'}`)
+  const message = `the console failed with ${error instanceof Error ? error.name : 'an unknown error'}`
+  return buildJsonResponse(500, { error: message, isUnresolved: true } satisfies ErrorReply)
 }
 
 /** Redirects to the URL without its token, which keeps the token out of the history. The fragment is preserved. */

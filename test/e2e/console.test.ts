@@ -248,11 +248,14 @@ describe('a console without --write', () => {
 
     const oldest = (await page.call('events', { ...listOptions, order: 'oldest' })).answer
     const newest = (await page.call('events', { ...listOptions, order: 'newest' })).answer
-    expect([oldest.events.map(({ id }) => id), oldest.more]).toEqual([[first], true])
-    expect([newest.events.map(({ id }) => id), newest.more]).toEqual([[second], true])
+    expect(oldest.events).toMatchObject([{ id: first }])
+    expect(newest.events).toMatchObject([{ id: second }])
+
+    const nextPage = await page.call('events', { ...listOptions, order: 'oldest', cursor: oldest.next ?? undefined })
+    expect(nextPage.answer).toMatchObject({ events: [{ id: second }], next: null })
 
     const { answer } = await page.call('groups', { filter: {} })
-    expect(answer).toMatchObject([{ destination: 'queue', status: 'failed', errorCode: 'X', events: 2 }])
+    expect(answer.groups).toMatchObject([{ destination: 'queue', status: 'failed', errorCode: 'X', events: 2 }])
   })
 
   test('shows an event and records each payload view in the audit log', async () => {

@@ -1,5 +1,5 @@
 import { render } from 'preact'
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { type ActionIntent, isPauseIntent } from '../../operations/actions/catalog.js'
 import { Drawer } from './action/drawer.js'
 import { PauseDrawer } from './action/pause-drawer.js'
@@ -14,19 +14,18 @@ import { Header } from './header.js'
 import { KeyPage } from './key-page.js'
 import { buildHeadline } from './headline.js'
 import { OverviewPage } from './overview-page.js'
-import { OutboxContext } from './shared/outbox.js'
+import { OutboxContext, type Shown } from './shared/outbox.js'
 import { useQuery, type QueryResult } from './shared/use-query.js'
 import { usePollingState } from './shared/polling.js'
+import { keepFocus, keepScrollPosition } from './shared/position.js'
 import { formatCountWithNoun } from './shared/format.js'
-
-const DAY_SECONDS = 86_400
 
 function App() {
   const address = useAddress()
-  const [intent, plan] = useState<ActionIntent | null>(null)
+  const [planned, setPlanned] = useState<{ readonly intent: ActionIntent; readonly shown: Shown } | null>(null)
   const isOverview = address.page === ''
   // Poll frequently only on the overview. Other pages just use the outbox and destination names, which rarely change.
-  const now = useQuery('now', request, isOverview ? 10 : DAY_SECONDS)
+  const now = useQuery('now', request, isOverview ? 10 : null)
   const { answer = null, error } = now
 
   useEffect(() => {
@@ -34,23 +33,21 @@ function App() {
     document.title = isOverview ? `${buildHeadline(answer, error).text} · ${outboxTitle}` : outboxTitle
   })
 
-  // Scroll to the top on navigation.
-  useEffect(() => scrollTo(0, 0), [address.page])
-
-  // Close the drawer on navigation. Use a layout effect because a deferred effect could close a drawer opened on the
-  // new page.
-  useLayoutEffect(() => plan(null), [location.hash])
+  const plan = (intent: ActionIntent, shown: Shown = {}) => setPlanned({ intent, shown })
+  const close = () => setPlanned(null)
 
   return (
     <OutboxContext.Provider value={{ now: answer, plan }}>
       <Header page={address.page} />
-      <main id="page">{renderPage(address, now)}</main>
+      <main id="page" tabIndex={-1}>
+        {renderPage(address, now)}
+      </main>
       <Footer />
-      {intent !== null &&
-        (isPauseIntent(intent) ? (
-          <PauseDrawer intent={intent} close={() => plan(null)} />
+      {planned !== null &&
+        (isPauseIntent(planned.intent) ? (
+          <PauseDrawer intent={planned.intent} close={close} />
         ) : (
-          <Drawer intent={intent} close={() => plan(null)} />
+          <Drawer intent={planned.intent} shown={planned.shown} close={close} />
         ))}
     </OutboxContext.Provider>
   )
@@ -80,7 +77,7 @@ function renderPage({ page, query }: Address, now: QueryResult<'now'>) {
     return <AuditLogPage query={query} />
   }
   if (/^acts\/\d+$/.test(page)) {
-    return <AuditedEventsPage auditId={Number(page.slice('acts/'.length))} />
+    return <AuditedEventsPage auditId={Number(page.slice('acts/'.length))} query={query} />
   }
   if (page.startsWith('event/')) {
     return <EventPage key={page} id={page.slice('event/'.length)} />
@@ -94,4 +91,6 @@ function renderPage({ page, query }: Address, now: QueryResult<'now'>) {
 }
 
 escapeRenderedText()
+keepScrollPosition()
+keepFocus()
 render(<App />, document.body)

@@ -1,13 +1,20 @@
 import type { JSX } from 'preact'
 import { EventRows } from './event-rows.js'
 import { Loading, ErrorBanner } from './shared/components.js'
+import { Pager } from './shared/pager.js'
 import { useQuery } from './shared/use-query.js'
 
-const limit = 200
+const PAGE_SIZE = 100
+
+interface Props {
+  readonly auditId: number
+  readonly query: URLSearchParams
+}
 
 /** Shows the current state of the events changed by an audited action. */
-export function AuditedEventsPage({ auditId }: { readonly auditId: number }): JSX.Element {
-  const { answer, error } = useQuery('auditedEvents', { auditId, limit }, 30)
+export function AuditedEventsPage({ auditId, query }: Props): JSX.Element {
+  const offset = Number(query.get('page')) || 0
+  const { answer, error } = useQuery('auditedEvents', { auditId, offset, limit: PAGE_SIZE }, 30)
   return (
     <>
       <div class="title">
@@ -17,10 +24,10 @@ export function AuditedEventsPage({ auditId }: { readonly auditId: number }): JS
       <ErrorBanner error={error} isStale={answer !== undefined} />
       {answer === undefined && error === null && <Loading />}
       {answer?.events.length === 0 && (
-        <p class="none">No events found. Events are deleted after the retention period.</p>
+        <p class="none">No events found. They may have been erased or deleted after the retention period.</p>
       )}
       {answer && answer.events.length > 0 && <EventRows rows={answer.events} />}
-      {answer?.more === true && <p class="after">The action changed more events than are shown here.</p>}
+      <Pager query={query} next={answer?.more === true ? String(offset + PAGE_SIZE) : null} />
     </>
   )
 }

@@ -2,7 +2,7 @@ import { formatDeliveryError } from '../../operations/format/text.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { eventAddress, keyAddress } from './shared/address.js'
 import { Ago, State, WaitReason } from './shared/components.js'
-import { destinationLabel } from './shared/format.js'
+import { destinationLabel, showSpaces } from './shared/format.js'
 
 /** Shows a row for each event and destination. */
 export function EventRows({
@@ -29,7 +29,7 @@ export function EventRows({
         {rows.map((row) => (
           <tr key={`${row.id} ${row.destination}`} class={blockers?.has(row.id) === true ? 'blocker' : undefined}>
             <th scope="row">
-              <a href={eventAddress(row.id)}>{row.eventType}</a>
+              <a href={eventAddress(row.id)}>{showSpaces(row.eventType)}</a>
               <small class="id">{row.id}</small>
               {blockers?.has(row.id) === true && <strong class="mark">blocks the key</strong>}
             </th>
@@ -43,10 +43,10 @@ export function EventRows({
             </td>
             {blockers === undefined && <td data-name="At">{destinationLabel(row.destination)}</td>}
             <td>
-              {row.aggregateId}
+              {row.aggregateId !== null && showSpaces(row.aggregateId)}
               {row.orderingKey !== null && blockers === undefined && (
                 <small>
-                  <a href={keyAddress(row.destination, row.orderingKey)}>{row.orderingKey}</a>
+                  <a href={keyAddress(row.destination, row.orderingKey)}>{showSpaces(row.orderingKey)}</a>
                 </small>
               )}
             </td>

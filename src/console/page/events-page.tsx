@@ -1,26 +1,24 @@
 import type { JSX } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
-import { shellQuote } from '../../operations/format/escape.js'
-import type { EventFilter } from '../../store/shared/engine-port.js'
-import type { EventStatus } from '../../store/list/status.js'
+import type { ListCursor } from '../../store/list/browse.js'
+import type { Calls } from '../contract.js'
 import { ActionButtons } from './action/buttons.js'
-import { findFilterError, readStatusTab, readFilter, type StatusTab } from './shared/address.js'
 import { EventRows } from './event-rows.js'
 import { Filters } from './filters.js'
 import { Groups } from './groups.js'
-import { useNowMs, useSchemaFlag } from './shared/outbox.js'
-import { Copy, Loading, ErrorBanner } from './shared/components.js'
-import { useQuery } from './shared/use-query.js'
+import { findFilterError, readStatusTab, readView } from './shared/address.js'
+import { Loading, ErrorBanner } from './shared/components.js'
 import { formatCountWithNoun, formatGroupedNumber } from './shared/format.js'
+import { Pager } from './shared/pager.js'
+import { useQuery } from './shared/use-query.js'
+
+const PAGE_SIZE = 100
 
 export function EventsPage({ query }: { readonly query: URLSearchParams }): JSX.Element {
   const error = findFilterError(query)
-  const schemaFlag = useSchemaFlag()
   return (
     <>
       <div class="title">
         <h1>Events</h1>
-        <Copy text={`outbox console --open ${shellQuote(location.hash)}${schemaFlag}`}>Copy command</Copy>
       </div>
       <Filters query={query} />
       {error === null ? <MatchingEvents query={query} /> : <ErrorBanner error={error} isStale={false} />}
@@ -29,70 +27,76 @@ export function EventsPage({ query }: { readonly query: URLSearchParams }): JSX.
 }
 
 function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Element {
-  const [limit, setLimit] = useState(100)
   const tab = readStatusTab(query)
-  const nowMs = useNowMs()
-  // Resolve relative times only when the URL changes. Otherwise, every render would trigger a new query.
-  const filter = useMemo(() => readFilter(query, nowMs), [query.toString()])
-
+  const view = readView(query)
+  const cursor = parseCursor(query.get('page'))
   const isQueued = !['delivered', 'discarded', 'any'].includes(tab)
-  const groups = useQuery('groups', isQueued ? { filter } : null, 30)
-  const visibleGroups = groups.answer?.filter(({ status }) => tab !== 'open' || status !== 'scheduled')
-  const total = visibleGroups?.reduce((sum, { events }) => sum + events, 0)
-  const { rows, more, error } = useRows(filter, tab, limit)
+
+  const counts = useQuery('groups', isQueued ? view : null, 30)
+  const page = useQuery('events', { ...view, order: isQueued ? 'oldest' : 'newest', limit: PAGE_SIZE, cursor }, 30)
+
+  const isWholeList = cursor === undefined && page.answer?.next === null
+  const total = isQueued || !isWholeList ? counts.answer?.total : page.answer?.events.length
+  // Actions use the filter and time of the response that their count came from.
+  const shown = isQueued ? counts.answer : page.answer
 
   return (
     <>
-      <ErrorBanner error={groups.error} isStale={visibleGroups !== undefined} />
-      {visibleGroups !== undefined && <Groups groups={visibleGroups} filter={filter} />}
-      <ActionButtons filter={filter} tab={tab} events={total ?? null} />
-      <ErrorBanner error={error} isStale={rows !== undefined} />
-      {rows === undefined && error === null && <Loading />}
-      {rows?.length === 0 && (
-        <p class="none">No matching events.{tab === 'open' ? ' Nothing is pending or failed.' : ''}</p>
+      {counts.error !== page.error && <ErrorBanner error={counts.error} isStale={counts.answer !== undefined} />}
+      {counts.answer && <Groups groups={counts.answer.groups} filter={counts.answer.filter} />}
+      {shown && (
+        <ActionButtons
+          filter={shown.filter}
+          tab={tab}
+          events={total ?? null}
+          failed={counts.answer?.failed}
+          atMs={shown.nowMs}
+        />
       )}
-      {rows !== undefined && rows.length > 0 && (
+      <ErrorBanner error={page.error} isStale={page.answer !== undefined} />
+      {page.answer === undefined && page.error === null && <Loading />}
+      {page.answer?.events.length === 0 && <p class="none">{describeEmptyPage(query, page.answer)}</p>}
+      {page.answer && page.answer.events.length > 0 && (
         <section>
           <h2>
-            {isQueued ? 'Oldest events' : 'Newest events'}{' '}
-            <small>
-              {more
-                ? `${formatGroupedNumber(rows.length)} of ${total === undefined ? 'more' : formatGroupedNumber(total)}`
-                : formatCountWithNoun(rows.length, 'row')}
-            </small>
+            {cursor === undefined ? `${isQueued ? 'Oldest' : 'Newest'} events` : 'More events'}{' '}
+            <small>{describeSize(page.answer.events.length, isWholeList ? undefined : total)}</small>
           </h2>
-          <EventRows rows={rows} />
-          {more && limit < 500 && (
-            <button type="button" onClick={() => setLimit(500)}>
-              Show up to 500
-            </button>
+          {tab === 'delivered' && hasReplayedEvents(page.answer) && (
+            <p>Some of these events were replayed after the matching delivery. Each row shows the latest state.</p>
           )}
+          <EventRows rows={page.answer.events} />
         </section>
       )}
+      <Pager query={query} next={page.answer?.next ? JSON.stringify(page.answer.next) : null} />
     </>
   )
 }
 
-/** Loads the rows. The `open` tab merges separate queries for pending and failed events. */
-function useRows(filter: EventFilter, tab: StatusTab, limit: number) {
-  const isOpen = tab === 'open'
-  const order = isOpen || ['failed', 'pending', 'scheduled'].includes(tab) ? 'oldest' : 'newest'
-  const mainQuery = useQuery('events', { filter: isOpen ? { ...filter, status: 'failed' } : filter, order, limit }, 30)
-  const pendingQuery = useQuery(
-    'events',
-    isOpen ? { filter: { ...filter, status: 'pending' }, order, limit } : null,
-    30,
-  )
-
-  const lists = isOpen ? [mainQuery.answer, pendingQuery.answer] : [mainQuery.answer]
-  const isLoaded = lists.every((list) => list !== undefined)
-  const events = lists.flatMap((list) => list?.events ?? [])
-  const getSinceMs = ({ sinceMs }: EventStatus) => sinceMs ?? Infinity
-  const rows = isOpen ? events.sort((a, b) => getSinceMs(a) - getSinceMs(b)).slice(0, limit) : events
-
-  return {
-    rows: isLoaded ? rows : undefined,
-    more: events.length > rows.length || lists.some((list) => list?.more === true),
-    error: mainQuery.error ?? pendingQuery.error,
+/** The server validates the cursor. If the URL was cut off in the middle of it, the list starts from the beginning. */
+function parseCursor(text: string | null): ListCursor | undefined {
+  try {
+    return text === null ? undefined : (JSON.parse(text) as ListCursor)
+  } catch {
+    return undefined
   }
+}
+
+function describeEmptyPage(query: URLSearchParams, { next }: Calls['events']['answer']): string {
+  if (next !== null) {
+    return 'No matches yet. The outbox is too large to search at once, so continue on the next page.'
+  }
+  if (query.has('page')) {
+    return 'No more matching events.'
+  }
+  return query.size === 0 ? 'No matching events. Nothing is pending or failed.' : 'No matching events.'
+}
+
+const describeSize = (rows: number, total: number | undefined): string =>
+  total === undefined
+    ? formatCountWithNoun(rows, 'row')
+    : `${formatGroupedNumber(rows)} of ${formatGroupedNumber(total)}`
+
+function hasReplayedEvents({ events, filter: { untilMs = Infinity } }: Calls['events']['answer']): boolean {
+  return events.some(({ status, sinceMs }) => status !== 'delivered' || (sinceMs ?? 0) > untilMs)
 }

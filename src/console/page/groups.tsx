@@ -3,7 +3,7 @@ import type { EventFilter } from '../../store/shared/engine-port.js'
 import type { QueuedGroup } from '../../store/list/queued-groups.js'
 import { eventsAddress } from './shared/address.js'
 import { Ago, State } from './shared/components.js'
-import { formatGroupedNumber, destinationLabel } from './shared/format.js'
+import { formatGroupedNumber, destinationLabel, showSpaces } from './shared/format.js'
 
 /** Shows the matching events grouped by status, destination, type and error, with a link for each group. */
 export function Groups({ groups, filter }: { readonly groups: readonly QueuedGroup[]; readonly filter: EventFilter }) {
@@ -33,7 +33,7 @@ export function Groups({ groups, filter }: { readonly groups: readonly QueuedGro
                     ...filter,
                     destination,
                     status,
-                    eventType: eventType ?? filter.eventType,
+                    ...(eventType !== null && { eventType, eventTypes: undefined }),
                     errorCode: errorCode ?? filter.errorCode,
                   })}
                 >
@@ -44,7 +44,7 @@ export function Groups({ groups, filter }: { readonly groups: readonly QueuedGro
                 <State name={status} />
               </td>
               <td data-name="At">{destinationLabel(destination)}</td>
-              <td>{eventType ?? 'several'}</td>
+              <td>{showSpaces(eventType ?? 'several')}</td>
               <td class="error">
                 <span class="short" title={formatDeliveryError(error)}>
                   {errorCode !== null && <strong>{errorCode}</strong>} {formatDeliveryError(error)}

@@ -1,9 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { shellQuote } from '../../operations/format/escape.js'
 import { parseUuid } from '../../operations/input/uuid.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { getErrorMessage, call } from './shared/call.js'
+import { Copy } from './shared/components.js'
 import { formatShortAge } from './shared/format.js'
-import { useOutbox } from './shared/outbox.js'
+import { useOutbox, useSchemaFlag } from './shared/outbox.js'
 import { refreshAll, usePollingState } from './shared/polling.js'
 
 const pages = [
@@ -15,6 +17,7 @@ const pages = [
 
 export function Header({ page }: { readonly page: string }) {
   const { now } = useOutbox()
+  const schemaFlag = useSchemaFlag()
   const current = /^(event|key)/.test(page) ? 'events' : page.split('/')[0]
   return (
     <header>
@@ -39,15 +42,14 @@ export function Header({ page }: { readonly page: string }) {
       </nav>
       <Search />
       <Refreshed />
+      <Copy text={`outbox console --open ${shellQuote(location.hash || '#/')}${schemaFlag}`}>Copy command</Copy>
     </header>
   )
 }
 
 function skipToContent(event: Event): void {
   event.preventDefault()
-  const main = document.querySelector('main')
-  main?.setAttribute('tabindex', '-1')
-  main?.focus()
+  document.querySelector('main')?.focus()
 }
 
 function Search() {

@@ -2,6 +2,7 @@ import { areCountsLimited } from '../../core/model/backlog.js'
 import { atLeast } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { formatCountWithNoun, formatShortAge } from './shared/format.js'
+import { STILL_WAITING } from './shared/use-query.js'
 
 export interface Headline {
   readonly tone: 'bad' | 'warn' | 'good' | 'unknown'
@@ -11,6 +12,9 @@ export interface Headline {
 
 /** Summarizes the health of the outbox in one sentence. It reports health only if the checks have run. */
 export function buildHeadline(now: Overview | null, error: string | null): Headline {
+  if (error === STILL_WAITING) {
+    return { tone: 'unknown', text: 'Waiting for the database', more: '' }
+  }
   if (error !== null) {
     return { tone: 'unknown', text: 'The outbox could not be read', more: '' }
   }

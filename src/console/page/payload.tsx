@@ -1,5 +1,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import type { HeaderChange } from '../../destinations/shared/cloud-event-headers.js'
+import { describeHeaderChange } from '../../operations/format/header-text.js'
 import { indentJson } from '../../operations/format/indent-json.js'
 import type { WrittenEvent } from '../../store/list/event-history.js'
 import { CommandLine, ErrorBanner } from './shared/components.js'
@@ -9,28 +11,36 @@ import { formatGroupedNumber } from './shared/format.js'
 
 const maxBytes = 256 * 1024
 
+interface Props {
+  readonly event: WrittenEvent
+  readonly headerChanges: readonly HeaderChange[]
+}
+
 /** Shows the payload on request. It may hold personal data, so each access is recorded in the audit log. */
-export function Payload({ event: { id, headers, payloadBytes } }: { readonly event: WrittenEvent }): JSX.Element {
+export function Payload({ event: { id, headers, payloadBytes }, headerChanges }: Props): JSX.Element {
   const [payload, setPayload] = useState<string | null>(null)
   const [error, setError] = useState<string | null>(null)
+  const [isBusy, setBusy] = useState(false)
   const schemaFlag = useSchemaFlag()
 
   const open = async () => {
+    setBusy(true)
     try {
       setPayload(indentJson((await call('payload', { id, maxBytes })).answer.payload))
       setError(null)
     } catch (failure) {
       setError(getErrorMessage(failure))
     }
+    setBusy(false)
   }
 
   return (
     <section>
-      <h2>Payload</h2>
+      <h2>{payload === null || headers === null ? 'Payload' : 'Headers and payload'}</h2>
       <ErrorBanner error={error} isStale={false} />
       {payload === null ? (
         <p class="buttons">
-          <button type="button" onClick={() => void open()}>
+          <button type="button" disabled={isBusy} aria-busy={isBusy} onClick={() => void open()}>
             Show payload{headers === null ? '' : ' and headers'}
           </button>
           <small>Your access is recorded in the audit log.</small>
@@ -47,9 +57,16 @@ export function Payload({ event: { id, headers, payloadBytes } }: { readonly eve
             </>
           )}
           {headers !== null && (
-            <pre tabIndex={0} aria-label="Headers">
-              {indentJson(headers)}
-            </pre>
+            <>
+              <h3>Headers</h3>
+              <pre tabIndex={0} aria-label="Headers">
+                {indentJson(headers)}
+              </pre>
+              {headerChanges.map((change) => (
+                <p key={change.name}>{describeHeaderChange(change)}.</p>
+              ))}
+              <h3>Payload</h3>
+            </>
           )}
           <pre tabIndex={0} aria-label="Payload">
             {payload}

@@ -2,7 +2,13 @@ import { findSlowestThroughput } from '../../operations/diagnostics/throughput.j
 import { formatTimeToDrain } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
-import { formatCountWithNoun, formatGroupedNumber, formatQueuedCount, formatShortAge } from './shared/format.js'
+import {
+  formatCountWithNoun,
+  formatGroupedNumber,
+  formatQueuedCount,
+  formatShortAge,
+  showSpaces,
+} from './shared/format.js'
 
 /** Shows totals across all destinations. */
 export function Totals({ now: { destinations, throughputs } }: { readonly now: Overview }) {
@@ -69,7 +75,7 @@ export function Busiest({ busiest: { of, types, keys } }: { readonly busiest: Ov
           <ol>
             {entries.map(({ name, events }) => (
               <li key={name}>
-                <a href={address(name)}>{name}</a>
+                <a href={address(name)}>{showSpaces(name)}</a>
                 <meter
                   min={0}
                   max={of}

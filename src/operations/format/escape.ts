@@ -1,7 +1,15 @@
+/** The flags of England, Scotland and Wales. They consist of tag characters, which are invisible anywhere else. */
+const REGIONAL_FLAGS = ['gbeng', 'gbsct', 'gbwls'].map(
+  (region) =>
+    `\u{1f3f4}${region.replace(/./g, (letter) => String.fromCodePoint(0xe0000 + letter.charCodeAt(0)))}\u{e007f}`,
+)
+const IN_FLAG = `(?=${REGIONAL_FLAGS.join('|')})\\u{1f3f4}[\\u{e0061}-\\u{e007f}]{1,6}`
+
 /**
- * Control, bidirectional and invisible characters, except the two joiners that emoji and some writing systems require.
+ * Control, bidirectional and invisible characters, except those in flags and the two joiners that emoji and some
+ * writing systems require.
  */
-const HIDDEN_CHARACTERS = /(?!\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
+const HIDDEN_CHARACTERS = new RegExp(String.raw`[\p{Cc}\p{Cf}\p{Zl}\p{Zp}](?<!\p{Join_Control}|${IN_FLAG})`, 'gu')
 const whitespaceEscapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 /** Applies JSON-style escapes to characters that are invisible or could move the cursor or reorder text. */

@@ -22,6 +22,8 @@ export interface AuditEntry {
 export interface AuditSearch {
   /** Case-insensitive text to search for in the actor, action, reason and filter. */
   readonly search?: string | undefined
+  /** Limits the search to entries that are older than the entry with this ID. */
+  readonly beforeId?: number | undefined
   /** Maximum number of entries, from 1 to 500. */
   readonly limit: number
 }
@@ -43,7 +45,7 @@ const filterText = `CONCAT(a.filter, '')`
 export async function searchAuditLog(
   executor: SqlExecutor,
   schema: string,
-  { search, limit }: AuditSearch,
+  { search, beforeId = Infinity, limit }: AuditSearch,
   options?: PagingOptions,
 ): Promise<readonly AuditEntry[]> {
   const { quoted, dialect } = await resolveEngine(executor, options)
@@ -67,7 +69,8 @@ export async function searchAuditLog(
   const pageEntries = options?.pageRows ?? PAGE_ENTRIES
   const newestIdStatement = { sql: `SELECT MAX(id) AS id FROM ${quoted(schema)}.audit`, repeatable: true }
   const rows: SqlRow[] = []
-  let throughId = integerOrNull(single((await executor.execute(newestIdStatement, options)).rows), 'id') ?? 0
+  const newestId = integerOrNull(single((await executor.execute(newestIdStatement, options)).rows), 'id') ?? 0
+  let throughId = Math.min(newestId, beforeId - 1)
   for (; throughId > 0 && rows.length < limit; throughId -= pageEntries) {
     const sql = `${select} AND a.id > ${throughId - pageEntries} AND a.id <= ${throughId} ORDER BY a.id DESC LIMIT ${limit - rows.length}`
     rows.push(...(await readAllRows(executor, { sql, parameters, repeatable: true }, ['id'], options)))
@@ -102,14 +105,14 @@ export async function searchAuditLog(
 export async function readAuditedEventIds(
   executor: SqlExecutor,
   schema: string,
-  { auditId, limit }: { readonly auditId: number; readonly limit: number },
+  { auditId, offset = 0, limit }: { readonly auditId: number; readonly offset?: number; readonly limit: number },
 ): Promise<readonly string[]> {
   const { quoted, dialect } = await resolveEngine(executor)
   const sql = `SELECT DISTINCT CONCAT(t.event_id, '') AS id
     FROM ${dialect.auditedEvents(quoted(schema))}
     WHERE a.id = :audit_id
     ORDER BY 1
-    LIMIT ${limit}`
+    LIMIT ${limit} OFFSET ${offset}`
 
   const { rows } = await executor.execute({ sql, parameters: { audit_id: auditId }, repeatable: true })
   return rows.map((row) => text(row, 'id'))

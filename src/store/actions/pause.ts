@@ -1,7 +1,8 @@
-import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { resolveEngine } from '../engine.js'
+import type { SqlDialect } from '../shared/dialect.js'
 import type { PauseChange } from '../shared/engine-port.js'
-import { executeReadCommitted } from '../shared/read-committed.js'
+import { executeReadCommitted, OPENING_STATEMENTS } from '../shared/read-committed.js'
 import { boolean, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
 /**
@@ -26,6 +27,51 @@ export async function setPaused(
   return boolean(single(rows), 'changed')
 }
 
+/**
+ * Resumes a destination only if its current pause began at `pausedAtMs`, as reported by `readOperatorPauses`. Returns
+ * false if the destination isn't paused or has a different pause.
+ */
+export async function resumeIfUnchanged(
+  database: SqlDatabase,
+  schema: string,
+  change: PauseChange,
+  pausedAtMs: number | null,
+): Promise<boolean> {
+  if (await wasRequested(database, schema, change.request)) {
+    return true
+  }
+
+  const { name, quoted, dialect, operations } = await resolveEngine(database)
+  const outbox = quoted(schema)
+  const sql = `SELECT ${dialect.milliseconds('a.at', 'at_ms')}
+    FROM ${outbox}.audit a
+    WHERE a.id = (${selectLastPauseId(outbox, ':destination', dialect)})`
+
+  const transaction = await database.begin()
+  try {
+    for (const opening of name === 'postgres' ? OPENING_STATEMENTS : []) {
+      await transaction.execute({ sql: opening, repeatable: true })
+    }
+
+    // Resume first because that locks the destination, so the pause can't change between the check and the commit.
+    const wasPaused = boolean(single((await transaction.execute(operations.setPaused(schema, change))).rows), 'changed')
+    const parameters = { destination: change.destination }
+    const [pause] = (await transaction.execute({ sql, parameters, repeatable: true })).rows
+
+    const isUnchanged = wasPaused && (pause === undefined ? null : integerOrNull(pause, 'at_ms')) === pausedAtMs
+    await (isUnchanged ? transaction.commit() : transaction.rollback())
+    return isUnchanged
+  } catch (error) {
+    await transaction.rollback()
+    throw error
+  }
+}
+
+const selectLastPauseId = (outbox: string, destination: string, dialect: SqlDialect): string => `SELECT MAX(p.id)
+  FROM ${outbox}.audit p
+  WHERE p.action = 'pause'
+    AND ${dialect.jsonText('p.filter', 'destination')} = ${destination}`
+
 /** Returns whether the audit log contains an entry for a request. */
 export async function wasRequested(
   executor: SqlExecutor,
@@ -49,12 +95,7 @@ export async function readOperatorPauses(
   const outbox = quoted(schema)
   const sql = `SELECT d.name, d.error AS reason, a.actor, ${dialect.milliseconds('a.at', 'at_ms')}
     FROM ${outbox}.destinations d
-    LEFT JOIN ${outbox}.audit a ON a.id = (
-      SELECT MAX(p.id)
-      FROM ${outbox}.audit p
-      WHERE p.action = 'pause'
-        AND ${dialect.jsonText('p.filter', 'destination')} = d.name
-    )
+    LEFT JOIN ${outbox}.audit a ON a.id = (${selectLastPauseId(outbox, 'd.name', dialect)})
     WHERE ${dialect.destinationMode(schema, 'd')} = 'paused'
     ORDER BY d.name`
 

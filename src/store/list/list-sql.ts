@@ -34,14 +34,14 @@ export interface PageSlice {
 
 export const getSortDirection = ({ order }: EventSearch): string => (order === 'oldest' ? 'ASC' : 'DESC')
 
-const joinConditions = (conditions: readonly string[]): string => [...conditions, 'true'].join(' AND ')
+export const joinConditions = (conditions: readonly string[]): string => [...conditions, 'true'].join(' AND ')
 
 const hasOutcome = (search: EventSearch): string => `s.outcome IN ('${listReceiptOutcomes(search).join("', '")}')`
 
-const getAlias = ({ table }: IndexRange): string => (table === 'events' ? 'e' : 's')
+export const getAlias = ({ table }: IndexRange): string => (table === 'events' ? 'e' : 's')
 
 // Returns the MySQL hint that forces a range's index. PostgreSQL treats it as a comment.
-const buildIndexHint = (range: IndexRange): string => `/*+ INDEX(${getAlias(range)} ${range.index}) */`
+export const buildIndexHint = (range: IndexRange): string => `/*+ INDEX(${getAlias(range)} ${range.index}) */`
 
 /**
  * Returns a single query if its cost is bounded by the limit or a list of IDs. Returns undefined if paging is required.
@@ -216,9 +216,9 @@ function buildEventMatchesQuery(
 }
 
 /** Checks the columns of row `s` first, followed by the conditions that require a lookup. */
-function buildMatchCondition(
+export function buildMatchCondition(
   table: ListedTable,
-  { outbox, dialect, search }: ListContext,
+  { outbox, dialect, search, matchesAnyDelivery }: ListContext,
   parameters: Parameters,
   lookups: readonly string[] = [],
 ): string {
@@ -228,18 +228,24 @@ function buildMatchCondition(
   }
 
   // A receipt only gives the event's current status if there's no later receipt and the event hasn't been queued again.
+  // If any delivery can match, an event is represented by its last matching receipt instead.
+  const isMatch = joinConditions([hasOutcome(search), ...inReceipts()])
+  const isSuperseding =
+    matchesAnyDelivery === true && search.status === 'delivered'
+      ? isMatch.replaceAll(/\bs\./g, 'l.')
+      : "l.outcome IN ('delivered', 'discarded')"
   const isLatest = [
     dialect.notExists(`${outbox}.receipts l
       WHERE l.event_id = s.event_id
         AND l.destination = s.destination
         AND l.at > s.at
-        AND l.outcome IN ('delivered', 'discarded')`),
+        AND ${isSuperseding}`),
     dialect.notExists(`${outbox}.queue q WHERE q.event_id = s.event_id AND q.destination = s.destination`),
   ]
-  return `CASE WHEN ${joinConditions([hasOutcome(search), ...inReceipts()])} THEN ${joinConditions([...lookups, ...isLatest])} END`
+  return `CASE WHEN ${isMatch} THEN ${joinConditions([...lookups, ...isLatest])} END`
 }
 
-function buildPageCondition(
+export function buildPageCondition(
   { dialect, search }: ListContext,
   range: IndexRange,
   page: RangePage,

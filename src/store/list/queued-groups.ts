@@ -20,7 +20,7 @@ export interface QueuedGroup {
   readonly oldestMs: number | null
 }
 
-const MAX_GROUPS = 50
+export const MAX_GROUPS = 50
 
 /**
  * Groups the queued events that match a filter, and returns the 50 largest groups, largest first.

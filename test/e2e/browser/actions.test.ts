@@ -266,9 +266,10 @@ test('untrusted event text is escaped on the page and in copied commands', async
 
   await card.getByRole('button').click()
   await page.getByRole('combobox').selectOption('bus')
-  expect(await copyWith(page, 'Copy')).toBe(
+  const command = await copyWith(page.getByRole('dialog'), 'Copy')
+  expect(command.replace(/(?<=--until )\S+/, 'TIME')).toBe(
     String.raw`outbox reroute --type 'x'\'' outbox discard --all --reason "$(touch M)" y'$'\xe2\x80\xae'''$'\x0a''' ` +
-      '--destination "" --to bus --limit all --reason "..."',
+      '--destination "" --until TIME --to bus --reason "..."',
   )
 })
 

@@ -271,6 +271,8 @@ describe("the console's refresh", () => {
     await field.pressSequentially('17')
     await field.press('Enter')
     await expect.poll(() => new URL(page.url()).hash).toBe(`${hash}?${parameter}=order-17`)
+    // Wait for the page to show this search, or it might only see the URL that Back restores.
+    await expectVisible(page, /^No matching (events|actions)\.$/)
 
     await page.goBack()
     await expect.poll(() => field.inputValue()).toBe('')
@@ -417,7 +419,7 @@ describe("the console's accessibility", () => {
 
         const drawer = page.getByRole('dialog')
         await drawer.getByText('This console is read-only.').waitFor()
-        await drawer.getByText('outbox retry --status failed --limit all --reason "..."').waitFor()
+        await drawer.getByText(/^outbox retry --status failed --until \S+ --reason "\.\.\."$/).waitFor()
         expect(await drawer.getByRole('button').allInnerTexts()).toEqual(['Close', 'Copy'])
         expect(
           await page.evaluate("fetch('api/pause', { method: 'POST', body: '{}' }).then(({ status }) => status)"),

@@ -1,5 +1,5 @@
 import axe from 'axe-core'
-import { chromium, type Browser, type Page } from 'playwright-core'
+import { chromium, type Browser, type Locator, type Page } from 'playwright-core'
 import { chromiumPath } from './chromium.js'
 
 export const startBrowser = (): Promise<Browser> =>
@@ -18,11 +18,13 @@ export async function accessibilityErrors(page: Page): Promise<readonly string[]
  * Clicks a copy button and returns the clipboard. The page itself watches for "Copied", which shows for only two
  * seconds.
  */
-export async function copyWith(page: Page, buttonName: string): Promise<string> {
+export async function copyWith(scope: Page | Locator, buttonName: string): Promise<string> {
+  const button = scope.getByRole('button', { name: buttonName })
+  const page = button.page()
   await page.evaluate(`void (window.copied = new Promise((resolve) => {
     new MutationObserver(() => document.body.innerText.includes('Copied') && resolve())
       .observe(document.body, { subtree: true, childList: true, characterData: true })
   }))`)
-  await page.getByRole('button', { name: buttonName }).click()
+  await button.click()
   return page.evaluate<string>('window.copied.then(() => navigator.clipboard.readText())')
 }

@@ -18,22 +18,19 @@ test.each([
   expect(command).not.toMatch(/[\p{Cc}\p{Cf}]/u)
 
   const printed = execFileSync('bash', ['-c', `outbox() { printf '%s\\0' "$@"; }; ${command}`], { encoding: 'utf8' })
-  expect(printed.split('\0')).toEqual([
-    'retry',
-    '--type',
-    eventType,
-    '--status',
-    'failed',
-    '--limit',
-    'all',
-    '--reason',
-    'why',
-    '',
-  ])
+  expect(printed.split('\0')).toEqual(['retry', '--type', eventType, '--status', 'failed', '--reason', 'why', ''])
 })
 
 test('printable leaves ordinary Unicode text unchanged', () => {
   expect(printable('größe 👩‍💻 שלום')).toBe('größe 👩‍💻 שלום')
+})
+
+test("printable keeps Scotland's flag but escapes other tag characters", () => {
+  const scotland = '\u{1F3F4}\u{E0067}\u{E0062}\u{E0073}\u{E0063}\u{E0074}\u{E007F}'
+
+  expect(printable(scotland)).toBe(scotland)
+  expect(printable(`${scotland}\u{E0067}`)).toBe(`${scotland}\\udb40\\udc67`)
+  expect(printable('\u{1F3F4}\u{E0067}\u{E007F}')).toBe('\u{1F3F4}\\udb40\\udc67\\udb40\\udc7f')
 })
 
 test('printableJson escapes control characters without changing the parsed value', () => {

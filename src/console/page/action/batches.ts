@@ -1,6 +1,6 @@
 import { type ActionCounts, addCounts } from '../../../store/actions/action-counts.js'
 import { type Intent, maxBatchSize } from '../../contract.js'
-import { call, NoReplyError } from '../shared/call.js'
+import { callUntilResolved } from '../shared/call.js'
 
 export interface Plan {
   /** The action, with the filter that the preview returned. */
@@ -45,7 +45,8 @@ export async function executeInBatches(
     // Report the ID first so that the outcome can be read even if the response is lost.
     onProgress((progress = { ...progress, requests: [...progress.requests, request] }))
 
-    const batch = await sendBatch({ ...intent, reason, request, maxRows: Math.min(batchSize, events - progress.taken) })
+    const maxRows = Math.min(batchSize, events - progress.taken)
+    const batch = await callUntilResolved('act', { ...intent, reason, request, maxRows })
     const changedCount = batch.events
     if (changedCount === 0) {
       return
@@ -55,21 +56,6 @@ export async function executeInBatches(
     onProgress((progress = { ...progress, taken: counts.events, counts }))
     if (perMinute !== null && progress.taken < events) {
       await sleep((changedCount / perMinute) * 60_000 - (Date.now() - startedAtMs), stop)
-    }
-  }
-}
-
-/**
- * Sends one batch. If the response is lost, retries with the same request ID so that the batch is applied only once.
- */
-async function sendBatch(request: Parameters<typeof call<'act'>>[1]): Promise<ActionCounts> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return (await call('act', request)).answer
-    } catch (error) {
-      if (!(error instanceof NoReplyError) || attempt === 3) {
-        throw error
-      }
     }
   }
 }

@@ -9,6 +9,10 @@ interface Props {
   readonly tab: StatusTab
   /** The number of matching events, or null if they were not counted. */
   readonly events: number | null
+  /** How many of the events have failed. The `open` tab has separate actions for failed and pending events. */
+  readonly failed?: number | undefined
+  /** When the events were read, according to the database clock. */
+  readonly atMs?: number | undefined
   readonly hasKey?: boolean
   /** Whether the event is invalid for its destination. If so, Retry is listed last. */
   readonly isUnsendable?: boolean
@@ -17,24 +21,38 @@ interface Props {
 const actionsForUnsendable: readonly ActionName[] = ['discard', 'reroute', 'release', 'acknowledge', 'redrive']
 
 /** Shows a button for each action that applies to the matching events. Each opens the drawer with a preview. */
-export function ActionButtons({ filter, tab, events, hasKey = true, isUnsendable = false }: Props) {
+export function ActionButtons({ filter, tab, events, failed = 0, atMs, hasKey = true, isUnsendable = false }: Props) {
   const { plan } = useOutbox()
+  const countEvents = (action: ActionName): number | undefined => {
+    if (events === null || tab !== 'open') {
+      return events ?? undefined
+    }
+    return action === 'redrive' ? failed : events - failed
+  }
+
   const intents = (isUnsendable ? actionsForUnsendable : listAvailableActions(tab))
     .filter((action) => action !== 'release' || hasKey)
     .map((action) => ({ action, filter: withStatus(action, tab, filter) }))
-  if (intents.length === 0 || events === 0) {
+    .filter(({ action }) => countEvents(action) !== 0)
+  if (intents.length === 0) {
     return null
   }
 
   return (
     <div class="buttons" role="group" aria-label="Actions">
-      {events !== 1 && (
+      {events !== 1 && tab !== 'open' && (
         <span>{events === null ? 'All matching events:' : `All ${formatCountWithNoun(events, 'event')}:`}</span>
       )}
       {intents.map((intent) => (
-        <button type="button" key={intent.action} onClick={() => plan(intent)}>
+        <button
+          type="button"
+          key={intent.action}
+          onClick={() => plan(intent, { atMs, events: countEvents(intent.action) })}
+        >
           {getActionLabels(intent).plan}
-          {tab !== 'open' ? '' : intent.action === 'redrive' ? ' (failed)' : ' (pending)'}…
+          {tab === 'open' &&
+            ` ${formatCountWithNoun(countEvents(intent.action) ?? 0, `${intent.filter.status} event`)}`}
+          …
         </button>
       ))}
     </div>

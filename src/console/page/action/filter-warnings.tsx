@@ -1,19 +1,21 @@
 import type { JSX } from 'preact'
-import type { Intent, OtherStatuses } from '../../contract.js'
-import { formatCountWithNoun, formatUtcTime } from '../shared/format.js'
-import { useNowMs } from '../shared/outbox.js'
+import type { Calls, Intent } from '../../contract.js'
+import { formatCountWithNoun, formatGroupedNumber, formatUtcTime } from '../shared/format.js'
+import { type Shown, useNowMs } from '../shared/outbox.js'
 
 /** Allows for error in the page's estimate of the database clock. */
 const CLOCK_MARGIN_MS = 60_000
 
 interface Props {
   readonly intent: Intent
-  readonly preview: OtherStatuses
-  readonly change: (intent: Intent) => void
+  readonly shown: Shown
+  readonly preview: Calls['preview']['answer']
+  readonly widen: (intent: Intent, shown: Shown) => void
 }
 
 /** Warns when an action's filter may match fewer or more events than the operator intends. */
-export function FilterWarnings({ intent, preview: { otherStatuses, filterForAll }, change }: Props): JSX.Element {
+export function FilterWarnings({ intent, shown, preview, widen }: Props): JSX.Element {
+  const { events, otherStatuses, filterForAll, acknowledged } = preview
   const { status: selectedStatus, writtenUntilMs = 0 } = intent.filter
   const nowMs = useNowMs()
 
@@ -25,17 +27,39 @@ export function FilterWarnings({ intent, preview: { otherStatuses, filterForAll 
           matches the newest events. Times without a time zone are interpreted as UTC.
         </p>
       )}
+      {shown.events !== undefined && events > shown.events && (
+        <p class="error-banner">
+          <strong>
+            The page showed {formatCountWithNoun(shown.events, 'event')}, but this action selects{' '}
+            {formatGroupedNumber(events)}.
+          </strong>{' '}
+          Check the events below before you continue.
+        </p>
+      )}
+      {acknowledged > 0 && (
+        <p>
+          This action skips <strong>{formatCountWithNoun(acknowledged, 'acknowledged event')}</strong>.{' '}
+          <button
+            type="button"
+            onClick={() =>
+              widen({ ...intent, filter: { ...intent.filter, unacknowledged: undefined } }, { atMs: shown.atMs })
+            }
+          >
+            Include acknowledged events
+          </button>
+        </p>
+      )}
       {otherStatuses.length > 0 && (
         <p>
-          This action applies only to {selectedStatus} events. The filter also matches{' '}
+          This action applies only to {selectedStatus ?? 'pending and failed'} events. The filter also matches{' '}
           <strong>
-            {otherStatuses.map(({ status, events }) => formatCountWithNoun(events, `${status} event`)).join(' and ')}
+            {otherStatuses.map((other) => formatCountWithNoun(other.events, `${other.status} event`)).join(' and ')}
           </strong>
           .{' '}
           {filterForAll === undefined ? (
             'To include them, retry them from the corresponding tab on the Events page.'
           ) : (
-            <button type="button" onClick={() => change({ ...intent, filter: filterForAll })}>
+            <button type="button" onClick={() => widen({ ...intent, filter: filterForAll }, {})}>
               Include them
             </button>
           )}

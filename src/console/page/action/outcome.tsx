@@ -1,29 +1,31 @@
 import { useEffect, useState } from 'preact/hooks'
 import { describeAction, type EventIntent } from '../../../operations/actions/catalog.js'
-import type { ActionProgress } from '../../../store/actions/actions.js'
+import { describeWaiting } from '../../../operations/format/waiting-text.js'
+import type { Calls } from '../../contract.js'
 import { call, getErrorMessage } from '../shared/call.js'
 import { ErrorBanner } from '../shared/components.js'
-import { formatGroupedNumber } from '../shared/format.js'
+import { capitalizeFirst, formatGroupedNumber } from '../shared/format.js'
 import { refreshAll } from '../shared/polling.js'
+import type { Progress } from './batches.js'
 
 /** How long to poll for an action's outcome. This covers the next relay run and a few retries. */
 const POLL_DURATION_MS = 3 * 60_000
 
-/** Polls and displays the delivery status of the affected events. */
-export function OutcomeSummary({
-  intent,
-  taken,
-  requests,
-}: {
+interface Props {
   readonly intent: EventIntent
-  readonly taken: number
-  readonly requests: readonly string[]
-}) {
+  readonly progress: Progress
+  /** Whether the last batch's response was lost. */
+  readonly isUnresolved: boolean
+}
+
+/** Reports how many events an action changed, and polls their delivery status. */
+export function OutcomeSummary({ intent, progress: { taken, requests, counts }, isUnresolved }: Props) {
   const { action } = intent
-  const [outcome, setOutcome] = useState<ActionProgress | null>(null)
+  const [outcome, setOutcome] = useState<Calls['outcome']['answer'] | null>(null)
   const [error, setError] = useState<string | null>(null)
   const [isWatching, setWatching] = useState(true)
-  const isSent = ['send', 'redrive', 'reroute', 'replay'].includes(action) && taken > 0
+  const isSent = ['send', 'redrive', 'reroute', 'replay'].includes(action) && taken > 0 && !isUnresolved
+  const destinations = counts?.destinations?.map(({ destination }) => destination)
 
   useEffect(() => {
     if (!isSent || !isWatching) {
@@ -36,7 +38,7 @@ export function OutcomeSummary({
 
     const refresh = async () => {
       try {
-        const { answer } = await call('outcome', { requests })
+        const { answer } = await call('outcome', { requests, destinations })
         if (isCanceled) {
           return
         }
@@ -71,13 +73,34 @@ export function OutcomeSummary({
     }
   }, [isSent, isWatching, requests])
 
+  const { done } = describeAction(intent)
+  if (isUnresolved) {
+    return (
+      <div class="outcome">
+        <p role="status">
+          <strong>{taken === 0 ? 'The outcome is unknown' : `At least ${formatGroupedNumber(taken)} ${done}`}</strong>
+        </p>
+        <p>
+          The last request may or may not have taken effect. Check the <a href="#/acts">audit log</a> before you repeat
+          the action.
+        </p>
+      </div>
+    )
+  }
+
+  const scheduled = Math.min(counts?.scheduled ?? 0, outcome?.waiting ?? 0)
+  const remaining = outcome === null ? 0 : outcome.waiting + outcome.refused
+  const stopped = [...(outcome?.paused ?? []), ...(outcome?.unconfigured ?? [])]
+  const isDelivering = remaining > scheduled && (destinations?.some((name) => !stopped.includes(name)) ?? true)
+
   const parts =
     outcome === null
       ? []
       : ([
           [outcome.delivered, 'delivered'],
           [outcome.failed, action === 'redrive' ? 'failed again' : 'failed'],
-          [outcome.waiting, 'pending'],
+          [outcome.waiting - scheduled, 'pending'],
+          [scheduled, 'scheduled'],
           [outcome.refused, 'rejected and waiting for a retry'],
           [outcome.gone, 'later discarded or rerouted'],
         ] as const)
@@ -89,14 +112,16 @@ export function OutcomeSummary({
     <div class="outcome">
       <p role="status">
         <strong>
-          {taken === 0 ? 'Nothing was changed' : `${formatGroupedNumber(taken)} ${describeAction(intent).done}`}
+          {taken === 0 ? 'Nothing was changed' : `${formatGroupedNumber(taken)} ${done}`}
           {statusCounts.length > 0 ? `: ${statusCounts.join(', ')}` : ''}
         </strong>
       </p>
       <ErrorBanner error={error} isStale={outcome !== null} />
-      {outcome !== null && outcome.waiting + outcome.refused > 0 && isWatching && (
-        <p>Delivery continues in the background. You can close this panel.</p>
-      )}
+      {remaining > 0 &&
+        describeWaiting({ ...outcome, scheduled }).map((sentence) => (
+          <p key={sentence}>{capitalizeFirst(sentence)}.</p>
+        ))}
+      {isDelivering && isWatching && <p>Delivery continues in the background. You can close this panel.</p>}
       {!isWatching && (
         <button type="button" onClick={() => setWatching(true)}>
           Refresh

@@ -1,9 +1,10 @@
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { pauseDescriptions, type PauseIntent } from '../../../operations/actions/catalog.js'
+import type { PauseResult } from '../../../operations/actions/execute.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import { describeExistingPause, describePausedBy } from '../../../operations/format/pause-text.js'
-import { call, getErrorMessage } from '../shared/call.js'
+import { callUntilResolved, getErrorMessage, NoReplyError } from '../shared/call.js'
 import { useCanWrite, useNowMs, useOutbox, useSchemaFlag } from '../shared/outbox.js'
 import { refreshAll } from '../shared/polling.js'
 import { formatCountWithNoun } from '../shared/format.js'
@@ -28,36 +29,50 @@ export function PauseDrawer({
 
   const [reason, setReason] = useState('')
   const [error, setError] = useState<string | null>(null)
-  // Reuse the request ID so that clicking twice applies the change only once.
+  const [isBusy, setBusy] = useState(false)
+  // Reuse the request ID so that trying again after an error applies the change only once.
   const [request] = useState(() => crypto.randomUUID())
 
   const { action } = intent
   const { destination } = intent.filter
   const heading = `${getActionTitle(intent)} ${destination}`
   const due = now?.destinations.find((backlog) => backlog.destination === destination)?.due ?? 0
-  const pause = now?.pauses.find((entry) => entry.destination === destination)
+  // Keep the pause that the operator saw, even if a refresh finds a different one.
+  const [pause, setPause] = useState(now?.pauses.find((entry) => entry.destination === destination))
 
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
-    if (!canWrite) {
+    if (!canWrite || isBusy) {
       return
     }
 
+    setBusy(true)
     try {
-      const { heldBy } = (await call('pause', { action, destination, reason, request })).answer
-      if (heldBy === undefined) {
-        dialog.current?.close()
-      } else {
-        setError(`${destination} ${describeExistingPause(heldBy, nowMs)}.`)
-      }
+      const pausedAtMs = action === 'resume' ? (pause?.atMs ?? null) : undefined
+      showResult(await callUntilResolved('pause', { action, destination, reason, request, pausedAtMs }))
     } catch (failure) {
-      setError(getErrorMessage(failure))
+      const note = failure instanceof NoReplyError ? 'The outcome is unknown, but it is safe to try again. ' : ''
+      setError(note + getErrorMessage(failure))
     }
+    setBusy(false)
     refreshAll()
   }
 
+  const showResult = ({ changed, heldBy }: PauseResult): void => {
+    if (heldBy !== undefined && action === 'pause') {
+      setError(`${destination} ${describeExistingPause(heldBy, nowMs)}.`)
+    } else if (heldBy !== undefined) {
+      setPause(heldBy)
+      setError(`The pause has changed, so ${destination} was not resumed. Review the new pause before you resume it.`)
+    } else if (changed) {
+      close()
+    } else {
+      setError(`${destination} was already ${action === 'pause' ? 'paused' : 'resumed'}.`)
+    }
+  }
+
   return (
-    <Dialog dialog={dialog} heading={heading} closeLabel="Close" onClose={close}>
+    <Dialog dialog={dialog} heading={heading} onClose={close} onInterrupt={isBusy ? () => undefined : undefined}>
       <p>{pauseDescriptions[action]}</p>
       <form onSubmit={(event) => void submit(event)}>
         <p class="count">
@@ -72,7 +87,7 @@ export function PauseDrawer({
           </p>
         )}
         {canWrite ? (
-          <button type="submit" class="main" disabled={reason.trim() === ''}>
+          <button type="submit" class="main" disabled={isBusy || reason.trim() === ''} aria-busy={isBusy}>
             {heading}
           </button>
         ) : (

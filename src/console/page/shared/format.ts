@@ -36,6 +36,9 @@ export const formatUtcTime = (atMs: number) => `${new Date(atMs).toISOString().s
 
 export const destinationLabel = (destination: string) => (destination === '' ? 'no route' : destination)
 
+/** Marks the spaces that would be invisible in an ID: leading, trailing and repeated ones. */
+export const showSpaces = (id: string) => id.replace(/^ +| +$| {2,}/g, (spaces) => '␣'.repeat(spaces.length))
+
 export const capitalizeFirst = (text: string) => text.charAt(0).toUpperCase() + text.slice(1)
 
 /** Formats a backlog count, marking it as a lower bound if counting stopped at the limit. */

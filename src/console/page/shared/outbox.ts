@@ -3,12 +3,20 @@ import { useContext } from 'preact/hooks'
 import type { ActionIntent } from '../../../operations/actions/catalog.js'
 import type { Overview } from '../../contract.js'
 
+/** What the page showed when the operator chose an action. */
+export interface Shown {
+  /** When the page's data was read, according to the database clock. The action excludes later events. */
+  readonly atMs?: number | undefined
+  /** The number of events, if the page counted them. */
+  readonly events?: number | undefined
+}
+
 /** Gives every page the overview data and a way to start an action. */
 export interface Outbox {
   /** Null until the first response arrives. */
   readonly now: Overview | null
   /** Opens the drawer. */
-  readonly plan: (intent: ActionIntent) => void
+  readonly plan: (intent: ActionIntent, shown?: Shown) => void
 }
 
 export const OutboxContext = createContext<Outbox>({ now: null, plan: () => undefined })

@@ -1,0 +1,517 @@
+// No relay runs here, so each test controls the state of every event.
+import { randomUUID } from 'node:crypto'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { startConsole } from '../../../src/console/server.js'
+import type { Outcome } from '../../../src/core/model/outcome.js'
+import { SqlError } from '../../../src/core/model/errors.js'
+import type { SqlDatabase, SqlResult } from '../../../src/core/ports/index.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import { setPaused } from '../../../src/store/actions/pause.js'
+import { copyWith, startBrowser } from '../../support/console/browser.js'
+import { delivered, failed, startQueueRig } from '../../support/database/queue-rig.js'
+
+const HOUR_MS = 3_600_000
+const PHONE = { width: 360, height: 740 }
+const LONG_NAME = 'order-notifications-for-the-european-fulfillment-partners'
+
+const rig = await startQueueRig('shown_events')
+const handle = openDatabase({ kind: 'direct', url: rig.url })
+
+/** Lets a test delay or fail the console's statements. */
+type Interceptor = (sql: string, execute: () => Promise<SqlResult>) => Promise<SqlResult>
+let intercept: Interceptor | null = null
+const database: SqlDatabase = {
+  serverVersion: (options) => handle.serverVersion(options),
+  begin: (options) => handle.begin(options),
+  execute: (statement, options) => {
+    const execute = () => handle.execute(statement, options)
+    return intercept?.(statement.sql, execute) ?? execute()
+  },
+}
+
+const server = await startConsole({ database, databaseName: 'shop', schema: 'outbox', actor: 'ann', mayWrite: true }, 0)
+const browser: Browser = await startBrowser()
+const signedIn = await browser.newContext()
+await signedIn.request.get(server.address)
+const storageState = await signedIn.storageState()
+let page: Page
+
+beforeEach(async () => {
+  intercept = null
+  await rig.clear(['a', 'b', LONG_NAME], [{ eventType: 'Order*', to: 'a' }])
+  page = await browser.newPage({ storageState, permissions: ['clipboard-read', 'clipboard-write'] })
+  page.setDefaultTimeout(15_000)
+})
+afterEach(() => page.close())
+
+afterAll(async () => {
+  await browser.close()
+  await server.stop()
+  await handle.close()
+})
+
+const open = (hash: string) => page.goto(new URL(hash, new URL('/', server.address)).href)
+const click = (name: string | RegExp) => page.getByRole('button', { name }).click()
+const expectVisible = (text: string | RegExp) => page.getByText(text).first().waitFor()
+const findCard = (text: string) => page.getByRole('article').filter({ hasText: text })
+const readDialog = () => page.getByRole('dialog').innerText()
+const readRowIds = () => page.locator('table.events th .id').allInnerTexts()
+const readQueuedIds = async () =>
+  (await rig.query<{ id: string }>('SELECT event_id AS id FROM outbox.queue ORDER BY seq')).map(({ id }) => id)
+const countAuditEntries = async () => (await rig.query('SELECT 1 FROM outbox.audit')).length
+
+const changePause = (action: 'pause' | 'resume', destination: string, reason = 'upkeep') =>
+  setPaused(rig.executor, 'outbox', { action, destination, actor: 'bob', reason, request: randomUUID() })
+
+async function writeSettled(count: number, outcome: Outcome, key: string | null = null): Promise<string[]> {
+  const ids = await rig.write('OrderPlaced', key, count)
+  await rig.settle('a', await rig.claim('a'), outcome)
+  return ids
+}
+
+/** Fills in the open dialog and submits it. */
+async function confirm(typedCount?: number): Promise<void> {
+  await page.getByLabel('Reason', { exact: true }).fill('a test')
+  if (typedCount !== undefined) {
+    await page.getByLabel(`Type ${typedCount} to confirm`).fill(String(typedCount))
+  }
+  await page.keyboard.press('Enter')
+}
+
+/** Returns a promise that a test can wait on, and a function that resolves it. */
+function createGate(): { readonly opened: Promise<void>; readonly open: () => void } {
+  let openGate = (): void => undefined
+  const opened = new Promise<void>((resolve) => (openGate = resolve))
+  onTestFinished(openGate)
+  return { opened, open: openGate }
+}
+
+describe('an action changes only the events that were shown', () => {
+  test.each([1, 2])("a card's Discard takes its %i failed events but not an acknowledged one", async (count) => {
+    const invalid = { ...failed, errorCode: 'InvalidMessageContents' }
+    const acknowledged = await writeSettled(1, invalid)
+    await rig.act('acknowledge', { ids: acknowledged })
+    await writeSettled(count, invalid)
+
+    await open('#/')
+    await expectVisible(`${count} failed event`)
+    const later = await writeSettled(1, invalid)
+    await findCard('InvalidMessageContents').getByRole('button', { name: 'Discard' }).click()
+    await confirm(count === 1 ? undefined : count)
+
+    await expectVisible(`${count} discarded`)
+    expect(await readQueuedIds()).toEqual([...acknowledged, ...later])
+  })
+
+  test("a card's Reroute lists its types, and leaves acknowledged and scheduled events", async () => {
+    await rig.act('acknowledge', { ids: await rig.write('Old', null, 4) })
+    await rig.write('Later', null, 3, { inMs: HOUR_MS })
+    const shownIds = [...(await rig.write('Voucher')), ...(await rig.write('Bonus'))]
+
+    await open('#/')
+    await findCard('No route').getByRole('button', { name: 'Reroute' }).click()
+    await page.getByRole('combobox').selectOption('b')
+    await expectVisible('Types: Bonus, Voucher')
+    expect(await readDialog()).toMatch(/4 acknowledged events[^]*3 scheduled events[^]*--unacknowledged/)
+    await confirm()
+
+    await expectVisible('2 rerouted')
+    const moved = await rig.query("SELECT event_id AS id FROM outbox.queue WHERE destination = 'b' ORDER BY seq")
+    expect(moved).toEqual(shownIds.map((id) => ({ id })))
+  })
+
+  test('a dialog warns if it selects more events than its card counted', async () => {
+    await writeSettled(2, { ...failed, errorCode: 'TooLarge' })
+    await writeSettled(3, { ...failed, errorCode: 'PayloadTooLarge' })
+
+    await open('#/')
+    await findCard('2 failed events').getByRole('button', { name: 'Retry' }).click()
+
+    await expectVisible('The page showed 2 events, but this action selects 5.')
+  })
+
+  test('a relative time moves with each refresh, for both the list and its action', async () => {
+    await writeSettled(4, delivered)
+    await open('#/events?status=delivered&from=1h')
+    await expectVisible('4 rows')
+
+    // Date the deliveries just before the start of the period as of now, which is inside the period of the first load.
+    await rig.query("UPDATE outbox.receipts SET at = now() - interval '1 hour 1 millisecond'")
+    await writeSettled(2, delivered)
+    await click('Refresh')
+    await expectVisible('2 rows')
+    await click('Replay…')
+
+    await page.getByRole('button', { name: 'Replay 2 events' }).waitFor()
+  })
+
+  test('the list of a period includes the replayed events that Replay selects', async () => {
+    await writeSettled(8, delivered)
+    await rig.query("UPDATE outbox.receipts SET at = at - interval '30 minutes'")
+    await rig.act('replay', { fromMs: 0 })
+    await rig.settle('a', await rig.claim('a'), delivered)
+
+    await open('#/events?status=delivered&from=1h&until=20m')
+    await expectVisible('8 rows')
+    await expectVisible('Some of these events were replayed')
+    await click('Replay…')
+
+    await page.getByRole('button', { name: 'Replay 8 events' }).waitFor()
+  })
+
+  test('Resume leaves a pause that replaced the displayed one until it is confirmed again', async () => {
+    await changePause('pause', 'a')
+    await rig.query("UPDATE outbox.audit SET at = at - interval '1 minute'")
+    await open('#/')
+    await click('Resume a')
+
+    await changePause('resume', 'a')
+    await changePause('pause', 'a', 'wrong prices')
+    await confirm()
+
+    await expectVisible('The pause has changed')
+    expect(await readDialog()).toContain('wrong prices')
+    expect(await countAuditEntries()).toBe(3)
+
+    await page.getByRole('dialog').getByRole('button', { name: 'Resume a' }).click()
+    await page.getByRole('button', { name: 'Pause a' }).waitFor()
+    expect(await page.evaluate('document.activeElement === document.body')).toBe(false)
+  })
+
+  test('an erasure does not start if its matches have changed since the preview', async () => {
+    await rig.write('OrderPlaced', 'customer-1')
+    await open('#/erase')
+    await page.getByLabel('Erase by').selectOption('orderingKey')
+    await page.getByRole('textbox', { name: 'Ordering key' }).fill('customer-1')
+    await click('Preview')
+    await expectVisible('1 never delivered')
+
+    await rig.write('OrderPlaced', 'customer-1')
+    await confirm()
+
+    await expectVisible('matching events changed after the preview, so nothing was erased')
+    expect(await readQueuedIds()).toHaveLength(2)
+  })
+})
+
+describe("an action's result", () => {
+  const lostResponse = () => new SqlError('ambiguous', 'the response was lost', { errorName: 'TimeoutError' })
+  const isAction = (sql: string) => /\.(act|replay)\(/.test(sql)
+
+  /** Each function loses the response to every action after it takes effect. */
+  const losses: Readonly<Record<string, () => Promise<unknown>>> = {
+    'the database': async () => {
+      intercept = async (sql, execute) => {
+        const result = await execute()
+        return isAction(sql) ? Promise.reject(lostResponse()) : result
+      }
+    },
+    'the database, which then stops responding': async () => {
+      intercept = async (sql, execute) => {
+        const result = await execute()
+        if (!isAction(sql)) {
+          return result
+        }
+        intercept = () => Promise.reject(new SqlError('not-executed', 'connection refused', { errorName: 'Error' }))
+        throw lostResponse()
+      }
+    },
+    'the browser, once': () =>
+      page.route('**/api/act', (route) => route.fetch().then(() => route.abort()), { times: 1 }),
+    'the browser, every time': () => page.route('**/api/act', (route) => route.fetch().then(() => route.abort())),
+  }
+
+  test.each([
+    ['Discard', 'the database', '3 discarded'],
+    ['Replay', 'the database, which then stops responding', 'The outcome is unknown'],
+    ['Replay', 'the browser, once', '3 queued for replay'],
+    ['Discard', 'the browser, every time', 'The outcome is unknown'],
+  ])('for a %s whose response is lost in %s is "%s"', async (action, place, result) => {
+    await writeSettled(3, action === 'Discard' ? failed : delivered)
+    await open(`#/events?status=${action === 'Discard' ? 'failed' : 'delivered'}`)
+    await click(action)
+    await losses[place]?.()
+
+    await confirm(3)
+
+    await expectVisible(result)
+    expect(await readDialog()).not.toMatch(/Nothing was changed|left unchanged/)
+    expect(await rig.query('SELECT events FROM outbox.audit')).toEqual([{ events: 3 }])
+  })
+
+  test.each([
+    ['Retry', 'a'],
+    ['Reroute', 'b'],
+  ])('for a %s says that the events wait for the paused destination', async (action, destination) => {
+    await writeSettled(2, failed)
+    await changePause('pause', destination)
+    await open('#/events?status=failed')
+    await click(action)
+    if (action === 'Reroute') {
+      await page.getByRole('dialog').getByRole('combobox').selectOption(destination)
+    }
+
+    await confirm()
+
+    await expectVisible(`"${destination}" is paused, so its events wait until it is resumed.`)
+    expect(await readDialog()).not.toContain('Delivery continues')
+  })
+
+  test('for a reroute says that scheduled events wait until they are due', async () => {
+    await rig.write('OrderPlaced', null, 2, { inMs: HOUR_MS })
+    await open('#/events?status=scheduled')
+    await click('Reroute')
+    await page.getByRole('dialog').getByRole('combobox').selectOption('b')
+
+    await confirm()
+
+    await expectVisible('2 rerouted: 2 scheduled')
+    expect(await readDialog()).not.toContain('Delivery continues')
+  })
+
+  test.each(['Escape', 'Back'])('shows the number discarded so far after %s interrupts it', async (interruption) => {
+    await rig.write('OrderPlaced', null, 1200)
+    const gate = createGate()
+    await page.route('**/api/act', (route) => gate.opened.then(() => route.continue()))
+    await open('#/acts')
+    await open('#/events?status=pending')
+    await click('Discard')
+    await confirm(1200)
+    await expectVisible('0 of 1,200 events')
+
+    if (interruption === 'Back') {
+      await page.goBack()
+      await page.locator('h1', { hasText: 'Audit log' }).waitFor()
+    } else {
+      await page.evaluate(
+        "void document.querySelector('dialog').addEventListener('close', () => (window.isClosed = true))",
+      )
+      await page.keyboard.press('Escape')
+      await page.waitForFunction('window.isClosed')
+    }
+    gate.open()
+
+    // At the default rate of 3,000 events per minute, a batch has five seconds' worth.
+    await expectVisible('250 discarded')
+    expect(await readQueuedIds()).toHaveLength(950)
+  })
+
+  test.each([
+    ['Pause', 'pause'],
+    ['Show payload', 'payload'],
+  ])('%s is busy until its response arrives, so a second click does nothing', async (label, name) => {
+    const [id] = await rig.write('OrderPlaced')
+    const gate = createGate()
+    let calls = 0
+    await page.route(`**/api/${name}`, async (route) => {
+      calls++
+      await gate.opened
+      await route.continue()
+    })
+
+    await open(name === 'pause' ? '#/' : `#/event/${id}`)
+    if (name === 'pause') {
+      await click('Pause a')
+      await page.getByLabel('Reason', { exact: true }).fill('a test')
+    }
+    const button = page.locator(name === 'pause' ? 'dialog' : 'main').getByRole('button', { name: label })
+    await button.dblclick()
+
+    expect(await button.isDisabled()).toBe(true)
+    gate.open()
+    await button.waitFor({ state: 'detached' })
+    expect(calls).toBe(1)
+  })
+})
+
+describe("a key's page", () => {
+  test('lists events in delivery order, even if the third was written by the transaction that began first', async () => {
+    const session = await rig.openSession()
+    await session.query('BEGIN')
+    const earlierIds = await rig.write('OrderPlaced', 'k', 2)
+    const thirdIds = await session.write('OrderPlaced', 'k')
+    await session.query('COMMIT')
+
+    await open('#/key?destination=a&key=k')
+
+    await expect.poll(readRowIds).toEqual([...earlierIds, ...thirdIds])
+  })
+
+  test.each([
+    ['OrderPlaced', 'a', '"a" is paused'],
+    ['Unknown', '', 'These events have no route'],
+  ])('does not blame a waiting %s event at "%s", but says: %s', async (eventType, destination, cause) => {
+    await changePause('pause', 'a')
+    await rig.write(eventType, 'k', 2)
+
+    await open(`#/key?destination=${destination}&key=k`)
+
+    await page.getByRole('heading', { name: cause }).waitFor()
+    expect(await page.locator('main').innerText()).not.toMatch(/blocks|Discard/)
+  })
+
+  test("is linked from a failed event's card and page, and offers actions although nothing else waits", async () => {
+    await writeSettled(1, failed, 'k')
+
+    await open('#/')
+    const keyLink = page.getByRole('link', { name: 'View the ordering key' })
+    expect(await keyLink.getAttribute('href')).toBe('#/key?destination=a&key=k')
+    await page.getByRole('link', { name: 'View the event', exact: true }).click()
+    await expectVisible('History')
+    await keyLink.click()
+
+    await expectVisible('blocks this key')
+    await click('Discard')
+    await confirm()
+    await click('Done')
+    await expectVisible('This key has no waiting')
+    await expect.poll(() => page.evaluate('document.activeElement.tagName')).toBe('MAIN')
+  })
+})
+
+describe('the overview', () => {
+  test('says that a resumed destination is catching up, without demanding an action', async () => {
+    await rig.query(`INSERT INTO outbox.passes (id, kind, version, started_at, ended_at, totals)
+      VALUES ('1', 'relay', '1.0.0', now(), now(), '{}')`)
+    await changePause('pause', 'a')
+    await rig.write('OrderPlaced', null, 20)
+    await rig.query("UPDATE outbox.queue SET due_at = now() - interval '2 minutes'")
+
+    await open('#/')
+    await click('Resume a')
+    await confirm()
+
+    expect(await findCard('"a" is catching up after a pause').innerText()).toContain('recovers automatically')
+    await page.getByRole('heading', { name: 'No action required' }).waitFor()
+  })
+
+  test('on a phone shows that its data is old while the database hangs, and says when it tries again', async () => {
+    await page.setViewportSize(PHONE)
+    await page.clock.install()
+    await open('#/')
+    await expectVisible(/^Updated .* ago$/)
+
+    const [called, failure] = [createGate(), createGate()]
+    intercept = async () => {
+      called.open()
+      await failure.opened
+      throw new SqlError('not-executed', 'connection refused', { errorName: 'Error' })
+    }
+    await click('Refresh')
+    await called.opened
+    await page.clock.runFor(6000)
+
+    await page.getByRole('heading', { name: 'Waiting for the database' }).waitFor()
+    await expectVisible('This data is stale.')
+
+    failure.open()
+    await expectVisible(/connection refused.* Auto-refresh is paused until .* UTC/i)
+  })
+
+  test("fits a long destination name into a phone's Resume button", async () => {
+    await changePause('pause', LONG_NAME)
+    await page.setViewportSize(PHONE)
+    await open('#/')
+    await click(`Resume ${LONG_NAME}`)
+
+    const button = page.getByRole('dialog').getByRole('button', { name: 'Resume' })
+    expect(await button.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0)
+  })
+})
+
+describe('a list', () => {
+  test('reaches every event by paging, and Back returns to the same place', async () => {
+    const ids = await rig.write('OrderPlaced', null, 230)
+    const goToNextPage = () => page.getByRole('link', { name: 'Next page' }).click()
+
+    await open('#/events')
+    await expect.poll(readRowIds).toEqual(ids.slice(0, 100))
+    await goToNextPage()
+    await expect.poll(readRowIds).toEqual(ids.slice(100, 200))
+
+    const link = page.getByRole('rowheader').nth(70).getByRole('link')
+    await link.scrollIntoViewIfNeeded()
+    const scrollY = await page.evaluate('scrollY')
+    await link.click()
+    await expectVisible('History')
+    await page.goBack()
+    await expect.poll(readRowIds).toEqual(ids.slice(100, 200))
+    await expect.poll(() => page.evaluate('scrollY')).toBe(scrollY)
+
+    await goToNextPage()
+    await expect.poll(readRowIds).toEqual(ids.slice(200))
+    expect(await page.getByRole('link', { name: 'Next page' }).count()).toBe(0)
+  })
+
+  test("pages through the audit log and an entry's events", async () => {
+    const ids = await rig.write('OrderPlaced', null, 120)
+    await rig.act('discard', {}, { maxRows: 120 })
+    await rig.query(
+      "SELECT outbox.set_paused('b', n % 2 = 1, 'bob', 'upkeep', gen_random_uuid()) FROM generate_series(1, 100) n",
+    )
+
+    await open('#/acts')
+    await page.getByRole('link', { name: 'Next page' }).click()
+    await page.getByRole('link', { name: 'all', exact: true }).click()
+    await expect.poll(readRowIds).toEqual(ids.slice(0, 100))
+    await page.getByRole('link', { name: 'Next page' }).click()
+
+    await expect.poll(readRowIds).toEqual(ids.slice(100))
+  })
+
+  test('counts every event if there are more groups than it shows', async () => {
+    await rig.query(
+      "INSERT INTO outbox.events (event_type, payload) SELECT 'Order' || n, '{}' FROM generate_series(1, 60) n",
+    )
+
+    await open('#/events?status=pending')
+
+    await expectVisible('All 60 events:')
+  })
+
+  test('keeps a typed filter when a status tab is chosen', async () => {
+    await open('#/events')
+    await page.getByLabel('Type', { exact: true }).fill('OrderPlaced')
+
+    await page.getByRole('link', { name: 'Failed', exact: true }).click()
+
+    await page.waitForURL(/#\/events\?type=OrderPlaced&status=failed$/)
+  })
+
+  test.each([
+    ['from=1h&until=2h', '"Until" must be later than "From"'],
+    ['written-from=today&written-until=yesterday', '"Written until" must be later than "Written from"'],
+    ['key=a%00b', 'key must not contain the character U+0000'],
+    ['status=failed&from=2999-01-01', 'No matching events.'],
+  ])('with the filter %s says: %s', async (query, message) => {
+    await open(`#/events?${query}`)
+
+    await expectVisible(message)
+  })
+})
+
+test("an event's page labels its headers, shows hidden spaces and offers a command that opens it", async () => {
+  const id = randomUUID()
+  await rig.query(
+    `INSERT INTO outbox.events (id, event_type, aggregate_id, headers, payload) VALUES ($1, 'OrderPlaced', 'a  b c ', $2, '{}')`,
+    [id, '{"Cookie": ["secret"]}'],
+  )
+
+  await open(`#/event/${id}`)
+  await click('Show payload')
+
+  await expectVisible('"Cookie" is not sent because it might contain a credential.')
+  expect(await page.getByRole('heading', { level: 3 }).allInnerTexts()).toEqual(['Headers', 'Payload'])
+  await expectVisible('a␣␣b c␣')
+  expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '#/event/${id}'`)
+})
+
+test("the Erase page's errors use its field labels", async () => {
+  await open('#/erase')
+  await page.getByLabel('Erase by').selectOption('containing')
+  await page.getByRole('textbox', { name: 'Text in the event' }).fill('abc')
+  await click('Preview')
+
+  await expectVisible('Text in the event must be at least 6 characters long')
+})
