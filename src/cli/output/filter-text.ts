@@ -6,6 +6,7 @@ export function describeFilter(filter: ActionFilter, status: string | undefined 
   const { ids, aggregateId, orderingKey, destination, errorCode } = filter
   const types = filter.eventTypes?.join(' or ') ?? filter.eventType
   const parts = [
+    filter.unacknowledged && 'unacknowledged',
     status,
     'events',
     filter.missedBy && `missed by "${filter.missedBy}"`,

@@ -5,6 +5,7 @@ import { runCli } from '../../../src/cli/main.js'
 import { withInterruption } from '../../../src/cli/output/interruption.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlDatabase, SqlResult } from '../../../src/core/ports/index.js'
+import { commandLine } from '../../../src/operations/format/command-line.js'
 import { fakeTerminal, runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { delivered, failed, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
@@ -28,6 +29,17 @@ test('a discard and a replay without --limit change more than 1,000 events', asy
 
   expect(await outbox('replay --status discarded --reason r')).toMatchObject({ code: 0 })
   expect(await countQueued()).toBe(1001)
+})
+
+test('a printed command for unacknowledged events leaves an acknowledged event alone', async () => {
+  await attempt(failed)
+  await act('acknowledge', {})
+  await attempt(failed)
+  const command = commandLine({ action: 'discard', filter: { unacknowledged: true } }, 'r')
+
+  const { out } = await outbox(command.replace('outbox ', ''))
+
+  expect(out).toBe('1 event discarded: 1 at "a"\n')
 })
 
 test('a replay reports the matching events that were already queued', async () => {
