@@ -42,7 +42,8 @@ export async function readPreview(
     action === 'discard'
       ? await findDestinationsToPause(database, schema, { filter, queued, batchEvents: maxBatchSize })
       : []
-  const risk = await findPreviewRisk(database, schema, bounded, preview, queued)
+  // Excluding later events can't make an earlier one overtake them, so it doesn't add to a card's risk.
+  const risk = await findPreviewRisk(database, schema, isDueOnly ? { action, filter } : bounded, preview, queued)
 
   return {
     ...preview,

@@ -9,6 +9,7 @@ import { executeInBatches } from '../../../src/operations/actions/batches.js'
 import type { EventIntent } from '../../../src/operations/actions/catalog.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { checkHealth } from '../../../src/operations/diagnostics/health.js'
+import { readEventsPage } from '../../../src/store/list/browse.js'
 import { listEvents } from '../../../src/store/list/events.js'
 import { ALL_ROWS } from '../../../src/store/list/list-searches.js'
 import { inspectSchema } from '../../../src/store/migrate/inspect.js'
@@ -33,6 +34,8 @@ interface Backlog {
   readonly destination?: string
   readonly state?: 'due' | 'failed' | 'waiting for a retry'
   readonly hasGrowingIds?: true
+  /** Writes the events one millisecond apart instead of all at once. */
+  readonly isSpread?: true
 }
 
 /** Writes events in one statement, three hours ago. */
@@ -47,9 +50,10 @@ async function write(
   const digits = hasGrowingIds ? `LPAD(CONCAT(i, ''), 12, '0')` : `LEFT(${hash}, 12)`
   const id = `CAST(CONCAT('00000000-0000-4000-8000-', ${digits}) AS ${engine === 'mysql' ? 'CHAR' : 'uuid'})`
   const earlier = nowPlusMs('-10800000')
+  const createdAt = backlog.isSpread === true ? nowPlusMs('(i - 10800000)') : earlier
 
   await query(`INSERT INTO outbox.events (id, event_type, ordering_key, destination, payload, created_at)
-    SELECT ${id}, ${type}, ${key}, ${destination}, '{}', ${earlier} FROM ${series(size)}`)
+    SELECT ${id}, ${type}, ${key}, ${destination}, '{}', ${createdAt} FROM ${series(size)}`)
   if (state === 'failed') {
     await query(`UPDATE outbox.queue SET next_at = NULL, failed_at = ${earlier}`)
   }
@@ -253,6 +257,35 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
         expect(await listEvents({ ...database, execute }, 'outbox', search, { pageRows })).toHaveLength(size)
       })
       return { linear: { 'the command': reads } }
+    },
+  },
+  {
+    name: "reading two pages of the console's lists",
+    size: 400,
+    play: async (rig, size) => {
+      await write(rig, size, { key: `'k'`, isSpread: true })
+      await rig.session.query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, event_type)
+        SELECT id, 'other', created_at, 'delivered', 1, event_type FROM outbox.events`)
+      await rig.analyze()
+
+      const searches = {
+        any: {},
+        pending: { status: 'pending', destination: 'q' },
+        key: { status: 'pending', orderingKey: 'k' },
+        delivered: { status: 'delivered' },
+        'delivered by type': { status: 'delivered', destination: 'other', eventType: 'A0' },
+        'no matches': { eventVersion: 2 },
+      } as const
+      const bounded: Record<string, number> = {}
+      for (const [name, filter] of Object.entries(searches)) {
+        const search = { ...filter, order: 'newest', limit: 5 } as const
+        bounded[name] = await countReads(rig, async (database) => {
+          const { next } = await readEventsPage(database, 'outbox', search, { pageRows: 20 })
+          expect(next).not.toBeNull()
+          await readEventsPage(database, 'outbox', { ...search, cursor: next ?? undefined }, { pageRows: 20 })
+        })
+      }
+      return { bounded }
     },
   },
   {

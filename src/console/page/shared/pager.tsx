@@ -15,7 +15,7 @@ export function Pager({ query, next }: Props): JSX.Element | null {
   }
 
   return (
-    <nav class="buttons after" aria-label="More pages">
+    <nav class="pager" aria-label="More pages">
       {!isFirstPage && <a href={buildAddressWith({ page: null })}>First page</a>}
       {next !== null && <a href={buildAddressWith({ page: next })}>Next page</a>}
     </nav>
