@@ -27,7 +27,7 @@ function createShop(): OutboxRelay {
     destinations: { bus: new EventBus(scope, 'Bus') },
   })
 
-  for (const [name, events] of Object.entries({ stock: ['Placed', 'Canceled'], billing: ['Placed'] })) {
+  for (const [name, events] of Object.entries({ stock: ['Placed', 'Canceled'], 'shop.billing': ['Placed'] })) {
     const handler = new LambdaFunction(scope, name, {
       runtime: Runtime.NODEJS_24_X,
       handler: 'index.handler',
@@ -45,16 +45,16 @@ const { stack } = await startTestStack({
   config: { ...createShop().localConfig, relay: longTimeouts },
 })
 
-type Consumer = 'stock' | 'billing'
+type Consumer = 'stock' | 'shop.billing'
 /** The labels of the events that each consumer has applied. A label is an ordering key followed by a digit. */
-const applied: Record<Consumer, string[]> = { stock: [], billing: [] }
+const applied: Record<Consumer, string[]> = { stock: [], 'shop.billing': [] }
 /** The labels of the events that `stock` fails, and how often it has failed each. */
 const failures = new Map<string, number>()
 
 for (const [name, value] of Object.entries(stack.environment)) {
   vi.stubEnv(name, value)
 }
-const consumers = await Promise.all([startConsumer('stock'), startConsumer('billing')])
+const consumers = await Promise.all([startConsumer('stock'), startConsumer('shop.billing')])
 afterAll(async () => {
   await Promise.all(consumers.map((consumer) => consumer.stop()))
   vi.unstubAllEnvs()
@@ -91,7 +91,7 @@ test('each consumer gets its own types in order, and the bus still gets every ev
   await publish({ a1: 'Placed', a2: 'Paid', a3: 'Canceled', a4: 'Placed' })
 
   await expect.poll(() => listApplied('stock', 'a')).toEqual(['a1', 'a3', 'a4'])
-  await expect.poll(() => listApplied('billing', 'a')).toEqual(['a1', 'a4'])
+  await expect.poll(() => listApplied('shop.billing', 'a')).toEqual(['a1', 'a4'])
   const { rows } = await createDataApiDatabase().execute({
     sql: `SELECT e.event_type FROM outbox.receipts r JOIN outbox.events e ON e.id = r.event_id
       WHERE e.ordering_key = 'a' AND r.destination = 'bus'`,
@@ -106,7 +106,7 @@ test('a failing event blocks only its own key in its own consumer, which keeps i
   await publish({ b1: 'Placed', b2: 'Placed', c1: 'Placed', c2: 'Placed' })
 
   await expect.poll(() => listApplied('stock', 'c')).toEqual(['c1', 'c2'])
-  await expect.poll(() => listApplied('billing', 'b')).toEqual(['b1', 'b2'])
+  await expect.poll(() => listApplied('shop.billing', 'b')).toEqual(['b1', 'b2'])
   await expect.poll(() => failures.get('b1')).toBeGreaterThan(1)
   expect(listApplied('stock', 'b')).toEqual([])
 
@@ -126,5 +126,5 @@ test("a replay of a consumer's destination reruns only that consumer", async () 
   await publish({ d2: 'Placed' })
 
   await expect.poll(() => listApplied('stock', 'd')).toEqual(['d1', 'd1', 'd2'])
-  await expect.poll(() => listApplied('billing', 'd')).toEqual(['d1', 'd2'])
+  await expect.poll(() => listApplied('shop.billing', 'd')).toEqual(['d1', 'd2'])
 })

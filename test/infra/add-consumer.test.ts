@@ -454,6 +454,13 @@ describe('a change that disconnects a queue', () => {
 })
 
 describe('localConfig', () => {
+  it.each([
+    ['on-demand', 'on-demand'],
+    ['drain', undefined],
+  ] as const)('turns the profile %s into %s', (profile, localProfile) => {
+    expect(createShop(() => ({ profile })).outbox.localConfig.profile).toBe(localProfile)
+  })
+
   it('replaces each destination with a local one, and keeps its options', () => {
     const { add, outbox } = createShop((stack) => ({
       schema: 'shop_events',
