@@ -33,10 +33,6 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
       'outbox adopt --table event_publication --map payload=serialized_event  --where "listener_id = \'broker\'" --pending "completion_date IS NULL" --mark "completion_date = now()"',
     ],
   },
-  'operate/schema.md#An adoption script': {
-    test: 'test/db/adoption/pasted-script.test.ts',
-    commands: ['outbox adopt --undo --table <name>'],
-  },
   'operate/runbook.md#Refused rows': {
     test: 'test/db/queue/refused-rows.test.ts',
     commands: [
