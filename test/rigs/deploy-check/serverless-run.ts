@@ -21,7 +21,7 @@ import { TICK_SECONDS, type Queue } from './account.js'
 import { credentials, environmentName } from './cdk.js'
 import type { Site } from './site.js'
 
-/** The first release with this example. Teams copied it, so it must keep working with this build. */
+/** The first release with this example. Teams copied it, so it must work after the changelog's upgrade steps. */
 const FIRST_EXAMPLE = '12c022e5'
 
 /** Tests examples/serverless, copied from the tarball as in its tutorial. Requires a package registry. */
@@ -82,10 +82,10 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       }),
     )
 
-  async function edit(file: string, text: string, replacement: string): Promise<void> {
-    const before = await readFile(path.join(project, file), 'utf8')
+  async function edit(file: string, text: string, replacement: string, folder = project): Promise<void> {
+    const before = await readFile(path.join(folder, file), 'utf8')
     assert(before.includes(text), `${file} lacks ${text}`)
-    await writeFile(path.join(project, file), before.replace(text, replacement))
+    await writeFile(path.join(folder, file), before.replace(text, replacement))
   }
 
   const callFaultsApi = async (init?: RequestInit) =>
@@ -269,7 +269,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'the example from 0.5.0 compiles and passes its tests with this build',
+      name: 'the example from 0.5.0 compiles and passes its tests after the upgrade steps',
       async check() {
         const archive = path.join(directory, 'first-example.tar')
         await run(root, 'git', 'archive', '--output', archive, FIRST_EXAMPLE, 'examples/serverless')
@@ -279,6 +279,10 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
         for (const name of ['node_modules', 'package-lock.json']) {
           await symlink(path.join(project, name), path.join(folder, name))
         }
+
+        // Transactions and handlers run once unless the service opts in or the message is delivered again.
+        await edit('src/orders.ts', "this id' })\n  }", '$&, { maxAttempts: 3 }', folder)
+        await edit('test/stock.test.ts', 'shop.loseResponse(call)', '$&\n  await handler(batch)', folder)
         return compileAndTest(folder)
       },
     },
