@@ -2,7 +2,7 @@ import type { CommitProof, SqlStatement } from '../core/ports/index.js'
 import { commitProof as proofOnMysql, writing as mysql } from './mysql/writing.js'
 import { commitProof as proofOnPostgres, writing as postgres } from './postgres/writing.js'
 import type { EngineName } from './shared/engine-name.js'
-import { toColumnValues } from './shared/events-json.js'
+import { buildInsertValues } from './shared/insert-values.js'
 import type { NewEventRow, TransactionTrace, Writing } from './shared/writing-port.js'
 
 /** Separate from `engines` to keep relay and operator SQL out of service bundles. */
@@ -20,24 +20,13 @@ export function buildCommitProof(trace: TransactionTrace, schema: string): Commi
 }
 
 /**
- * Builds a single-row `INSERT ... VALUES`, which is much faster to parse and plan than the batch statement but fails if
- * retried. Returns undefined if the event needs the batch statement's conflict handling or timestamp conversion.
+ * Builds the fastest statement for one event, which returns nothing and fails if retried. Returns undefined if the event
+ * needs the conflict handling or timestamp conversion of `insertEvents`.
  */
 export function plainInsert(event: NewEventRow, engine: EngineName, schema: string): SqlStatement | undefined {
   if (event.idempotencyKey !== undefined || event.availableAt !== undefined) {
     return undefined
   }
 
-  const columnValues = Object.entries(toColumnValues(event)).filter(
-    (entry): entry is [string, string | number] => entry[1] !== undefined,
-  )
-  const names = columnValues.map(([name]) => name)
-  // Some libraries, such as Prisma, declare a string as text, which PostgreSQL doesn't convert to a UUID implicitly.
-  const values = names.map((name) => (name === 'id' && engine === 'postgres' ? 'CAST(:id AS uuid)' : `:${name}`))
-
-  return {
-    sql: `INSERT INTO ${writingOn[engine].quotedSchema(schema)}.events (${names.join(', ')}) VALUES (${values.join(', ')})`,
-    parameters: Object.fromEntries(columnValues),
-    repeatable: false,
-  }
+  return { ...buildInsertValues(event, engine, writingOn[engine].quotedSchema(schema)), repeatable: false }
 }

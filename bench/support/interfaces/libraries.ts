@@ -38,8 +38,15 @@ interface Workload {
 const MESSAGES_PER_BATCH = 10
 const WORKLOADS: readonly Workload[] = [
   { title: 'a write of 1 kB', build: writing({ count: 1, bytes: 1000, transactions: 10 }) },
+  {
+    title: 'a write with an idempotency key',
+    build: writing({ count: 1, bytes: 1000, transactions: 10, hasKeys: true }),
+  },
   { title: 'a write of 100 kB', build: writing({ count: 1, bytes: 100_000, transactions: 2 }) },
-  { title: 'a write of 50 events with idempotency keys', build: writing({ count: 50, bytes: 1000, transactions: 1 }) },
+  {
+    title: 'a write of 50 events with idempotency keys',
+    build: writing({ count: 50, bytes: 1000, transactions: 1, hasKeys: true }),
+  },
   { title: 'a message of 1 kB', build: consuming(1000) },
   { title: 'a message of 100 kB', build: consuming(100_000) },
 ]
@@ -128,15 +135,15 @@ function openDataApi({ description, environment }: Stack): Subject {
 }
 
 /** Each event has a new ordering key. The time is per transaction. */
-function writing(shape: { count: number; bytes: number; transactions: number }): Workload['build'] {
-  const { count, bytes, transactions } = shape
+function writing(shape: { count: number; bytes: number; transactions: number; hasKeys?: boolean }): Workload['build'] {
+  const { count, bytes, transactions, hasKeys = false } = shape
   const payload = JSON.parse(buildOrderPayload(bytes)) as object
   const buildEvents = () =>
     Array.from({ length: count }, () => ({
       eventType: 'OrderPlaced',
       orderingKey: randomUUID(),
       payload,
-      idempotencyKey: count > 1 ? randomUUID() : undefined,
+      idempotencyKey: hasKeys ? randomUUID() : undefined,
     }))
 
   return ({ plain, load }, stack) => {

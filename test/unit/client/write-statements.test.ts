@@ -16,3 +16,16 @@ test('writing one event runs a single parameterized INSERT', async () => {
     ],
   ])
 })
+
+test('writing one event with an idempotency key avoids the batch statement', async () => {
+  const query = vi.fn((_sql: string, [id]: unknown[]) => Promise.resolve({ rows: [{ id, xid: '1', server: '1' }] }))
+
+  await createOutbox().write({ query } as unknown as ClientBase, [{ eventType: 'A', idempotencyKey: 'k', payload: {} }])
+
+  expect(query).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/VALUES .*\s+ON CONFLICT DO NOTHING/), [
+    expect.any(String),
+    'A',
+    '{}',
+    'k',
+  ])
+})
