@@ -174,10 +174,10 @@ export const releaseRows: readonly Row[] = [
           [/whether the events are still needed/, nothing],
           [/copy the old name's inbox records/, () => shop.database.query(buildCopySql('ParcelSent'))],
           [/`--destination` set to the old name/, nothing],
+          [/Then \[reroute\]/, () => shop.run('outbox reroute --destination former --to successor --reason renamed')],
           [/Delete both retained queues/, nothing],
           ...followReplaySteps({ isOrdered: false }),
         ],
-        afterwards: () => shop.run('outbox reroute --destination former --to successor --reason renamed'),
         intended: handOverParcels(shop),
         // The new name has already handled newer events.
         reorderedAt: ['successor'],
