@@ -68,7 +68,7 @@ const profile = getVariables(relay?.Ref).OUTBOX_PROFILE
 
 const DAY_SECONDS = 86_400
 const stack = await startLocalStack({
-  config: { ...shop.outbox.localConfig, profile, relay: longTimeouts },
+  config: { ...shop.outbox.localConfig, relay: longTimeouts },
   port: 0,
   relays: 0,
   inbox: 'off',
