@@ -131,7 +131,8 @@ describe('a flag in the position of a value', () => {
   )
 
   it.each(valueFlags)('is rejected after outbox %s %s', async (name, flag) => {
-    const { code, err } = await run([name, flag, '--help'], {})
+    // If the check is ever broken, the unknown flag keeps commands such as `outbox local` from starting.
+    const { code, err } = await run([name, flag, '--help', '--unknown-flag'], {})
 
     expect(err).toContain(`${flag} has no value because it is followed by the flag --help`)
     expect(code).toBe(exitCode.usage)
