@@ -33,7 +33,7 @@ export class Consumer {
     readonly keepsOrder: boolean,
     private readonly database: ShopDatabase,
     /** Removes some messages from its queue. */
-    private readonly take: () => Promise<readonly ShopMessage[]>,
+    public take: () => Promise<readonly ShopMessage[]>,
   ) {
     this.inboxName = name
   }

@@ -85,6 +85,8 @@ export class Shop {
   isRelayRunning = true
   /** Commits events. Override this to simulate a service that writes to an adopted table. */
   insert = (events: readonly ShopEvent[]): Promise<unknown> => this.insertInto('outbox.events', 'event_type', events)
+  /** Runs during a deployment, after the migration but before the relay gets its new settings. */
+  afterMigration: () => unknown = () => undefined
   #relay: Relay | undefined
   #destinations: Record<string, object | undefined> = {}
   #routes: Record<string, readonly string[]> = {
@@ -118,6 +120,7 @@ export class Shop {
 
     await writeFile(this.configFile, JSON.stringify(config))
     await this.run(`outbox migrate --config "${this.configFile}"`)
+    await this.afterMigration()
     await this.close()
     this.#relay = await startRelay(this.database.url, config)
   }
@@ -127,9 +130,9 @@ export class Shop {
   }
 
   /** Replaces all routes and deploys the result. A pattern can have a `*` only at its end. */
-  replaceRoutes(routes: Record<string, readonly string[]>) {
+  replaceRoutes(routes: Record<string, readonly string[]>, destinations: Record<string, object | undefined> = {}) {
     this.#routes = {}
-    return this.deploy({}, routes)
+    return this.deploy(destinations, routes)
   }
 
   /** Replaces a destination in every route and deploys the result. */

@@ -124,6 +124,15 @@ export async function startTargets(database: ShopDatabase) {
       return { type: 'webhook', url: endpoint.url }
     },
 
+    /** Creates a queue without a consumer. */
+    async plainQueue(name: string) {
+      await services.queue(name)
+      return {
+        destination: { type: 'sqs', queueArn: queueArn(name) },
+        take: async (): Promise<ShopMessage[]> => (await services.sqs.take(name)).map((message) => fromSqs(message)),
+      }
+    },
+
     async subscribeToBus(name: string) {
       await addQueue(name, 'standard', 'bus')
       await addRule(name, 'bus')

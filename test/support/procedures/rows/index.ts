@@ -5,6 +5,7 @@ import { changeRows } from './changes.js'
 import { connectionRows } from './connections.js'
 import { consumerRows } from './consumers.js'
 import { destinationRows } from './destinations.js'
+import { directConsumerRows } from './direct-consumers.js'
 import { missedEventsRows } from './missed-events.js'
 import { mistakeRows } from './mistakes.js'
 import { moveRows } from './moves.js'
@@ -23,6 +24,7 @@ export const rows: readonly Row[] = [
   ...releaseRows,
   ...missedEventsRows,
   ...changeRows,
+  ...directConsumerRows,
   ...connectionRows,
   ...moveRows,
   ...mistakeRows,

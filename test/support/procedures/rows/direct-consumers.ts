@@ -1,0 +1,345 @@
+// The table of changes to a consumer from `addConsumer`. The shop already has a `stock`, so `picking` takes its place.
+import { expect } from 'vitest'
+import { CdkShop, listBystanders } from '../cdk-shop.js'
+import { addSubscriber, buildCopySql, GUIDE } from '../event-types.js'
+import { type Incident, nothing, type Reader, type Row } from '../row.js'
+import type { Shop, ShopEvent } from '../shop.js'
+import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
+
+export const CHANGES_SECTION = `${GUIDE}#Change a consumer`
+
+const QUEUE_REPLACEMENT = 'Replace a queue destination, change `order` or move the outbox construct'
+const ROLLBACK = 'Recover from a rollback that removed a consumer or a type'
+
+const NAME = 'picking'
+const TYPES = ['OrderPlaced', 'PriceChanged']
+const LONG_AGO = '2020-01-01'
+const REPLAY_VALUES = { '<name>': NAME, '<target>': `${NAME}-replay`, '<start>': LONG_AGO }
+
+interface Change extends Omit<Incident, 'intended'> {
+  /** The consumers from `addConsumer` that should handle an event. */
+  readonly receivers: (event: ShopEvent) => readonly string[]
+}
+
+type Cause = (shop: Shop, app: CdkShop) => Promise<Change>
+
+function buildRow(tableRow: string, title: string, cause: Cause, laterSections: readonly string[] = []): Row {
+  return {
+    title: `an addConsumer app ${title}`,
+    section: [CHANGES_SECTION, ...laterSections],
+    tableRow,
+    async cause(shop) {
+      const { receivers, values, ...incident } = await cause(shop, new CdkShop(shop))
+      return {
+        ...incident,
+        values: { stock: NAME, ...values },
+        intended: (event) => [...listBystanders(event), ...receivers(event)],
+      }
+    },
+  }
+}
+
+/** Returns a `receivers` function for a consumer that should handle these types, starting at an index. */
+function receiving(types: readonly string[], firstIndex = 0): Change['receivers'] {
+  return ({ type, n }) => (types.includes(type) && n >= firstIndex ? [NAME] : [])
+}
+
+/** Deploys the consumer and lets it handle some events. It then falls behind until it's started. */
+async function deployLaggingConsumer(shop: Shop, app: CdkShop, order: 'fifo' | 'standard' = 'fifo') {
+  await app.deploy({ [NAME]: { events: TYPES, order } })
+  const firstIndex = app.deployedAt
+  await shop.work()
+
+  const consumer = shop.consumer(NAME)
+  consumer.isRunning = false
+  const catchUp = async () => {
+    consumer.isRunning = true
+    await shop.deliver()
+  }
+  return { firstIndex, catchUp }
+}
+
+const pause = (shop: Shop, name: string) => shop.run(`outbox pause --destination ${name} --reason "preparing"`)
+
+/** Follows the replay steps with the bus as the source, and repeats the replay a day later. */
+function replayFromBus(shop: Shop, fix: () => unknown = nothing) {
+  let replay: () => unknown = nothing
+  const replayTypes = ({ commands, run }: Reader) => {
+    const { code } = commands.find((command) => command.code.startsWith('outbox replay'))!
+    replay = () => run(`${code.replace('<name>', 'bus')} --type ${TYPES.join(' --type ')}`)
+    return replay()
+  }
+
+  return {
+    values: REPLAY_VALUES,
+    prose: followReplaySteps({ isOrdered: true, fix, replay: replayTypes }),
+    async afterwards() {
+      await shop.passADay()
+      await replay()
+    },
+  }
+}
+
+function buildQueueReplacementRow(title: string, change: 'order' | 'construct'): Row {
+  return buildRow(QUEUE_REPLACEMENT, title, async (shop, app) => {
+    const { firstIndex, catchUp } = await deployLaggingConsumer(shop, app, change === 'order' ? 'standard' : 'fifo')
+    app.outboxId = change === 'construct' ? 'Events' : app.outboxId
+
+    return {
+      prose: [
+        [/dead-letter queue are empty/, catchUp],
+        [/Deploy the consumer under the same name/, () => deployUnread(shop, app)],
+        [/Delete the retained queues/, () => app.expectEmptyRetainedQueues()],
+      ],
+      receivers: receiving(TYPES, firstIndex),
+      // A standard queue doesn't preserve order.
+      reorderedAt: change === 'order' ? [NAME] : [],
+    }
+  })
+}
+
+/** Deploys the consumer. Its old queue loses its reader first, which is the worst case. */
+async function deployUnread(shop: Shop, app: CdkShop): Promise<void> {
+  const consumer = shop.consumer(NAME)
+  consumer.isRunning = false
+  await app.deploy({ [NAME]: { events: TYPES } })
+  consumer.isRunning = true
+}
+
+function buildMoveRow(title: string, movedTypes: readonly string[]): Row {
+  return buildRow('Rename a consumer, or move a type to another', title, async (shop, app) => {
+    const keptTypes = TYPES.filter((type) => !movedTypes.includes(type))
+    await app.deploy({ former: { events: TYPES } })
+    const firstIndex = app.deployedAt
+    await shop.work()
+    const former = shop.consumer('former')
+    former.isRunning = false
+
+    let movedAt = 0
+    const successor = { events: movedTypes }
+    const prepare = async () => {
+      await app.deploy({ former: { events: TYPES }, successor: { events: [] } })
+      await pause(shop, 'successor')
+    }
+    const moveTypes = async () => {
+      await app.deploy({ former: { events: keptTypes, handlers: TYPES }, successor })
+      movedAt = app.deployedAt
+    }
+    const catchUp = async () => {
+      former.isRunning = true
+      await shop.deliver()
+      // The final comparison checks order only within each consumer.
+      expect(shop.consumer('successor').effects).toEqual([])
+    }
+    const copyRecords = async () => {
+      for (const type of movedTypes) {
+        await shop.database.query(buildCopySql(type))
+      }
+    }
+    const removeOld = () => app.deploy({ successor, ...(keptTypes.length > 0 && { former: { events: keptTypes } }) })
+
+    return {
+      values: { '<old>': 'former', '<new>': 'successor', '<type>': movedTypes },
+      prose: [
+        [/Prepare the new consumer/, prepare],
+        [/Move the types in one deployment/, moveTypes],
+        [/old consumer has caught up/, catchUp],
+        [/copy its inbox records/, copyRecords],
+        [/Remove the old handlers/, removeOld],
+      ],
+      // The new consumer must skip an event that the old one handled.
+      afterwards: () => shop.run(`outbox replay --id ${former.effects[0]!.id} --to successor --reason test`),
+      receivers({ type, n, isScheduled }) {
+        if (!TYPES.includes(type) || n < firstIndex) {
+          return []
+        }
+        const hasMoved = movedTypes.includes(type) && (n >= movedAt || isScheduled === true)
+        return [hasMoved ? 'successor' : 'former']
+      },
+    }
+  })
+}
+
+export const directConsumerRows: readonly Row[] = [
+  buildRow('Add a consumer', 'adds a consumer while some of its events are waiting for a route', async (shop, app) => {
+    shop.traffic = [...shop.traffic, { type: 'ParcelSent', key: 'parcel-1' }]
+    await app.deploy({})
+    app.isGranted = false
+
+    return {
+      prose: [
+        [/first deploy it with `events: \[\]`/, () => app.deploy({ [NAME]: { events: [] } })],
+        [/Deploy it with its types/, () => app.deploy({ [NAME]: { events: [...TYPES, 'ParcelSent'] } })],
+        [/Grant its role/, () => app.grant()],
+      ],
+      receivers: (event) => (event.type === 'ParcelSent' ? [NAME] : receiving(TYPES, app.deployedAt)(event)),
+    }
+  }),
+  buildRow(
+    'Add a consumer that needs earlier events in order',
+    'backfills a new consumer',
+    async (shop, app) => {
+      await app.deploy({})
+      const replay = replayFromBus(shop)
+      const prepare = async () => {
+        await app.deploy({ [NAME]: { events: [], hasReplayDestination: true } })
+        await pause(shop, NAME)
+      }
+
+      return {
+        ...replay,
+        prose: [
+          [/Prepare it, and add its queue/, prepare],
+          [/Deploy its types/, () => app.deploy({ [NAME]: { events: TYPES, hasReplayDestination: true } })],
+          [/earlier events have reached a destination/, () => shop.deliver()],
+          [/Repeat the replay after any events that were already scheduled/, nothing],
+          // The consumer is already paused.
+          [/outbox pause .*repairing/, nothing],
+          ...replay.prose,
+        ],
+        receivers: receiving(TYPES),
+      }
+    },
+    [REPLAY_STEPS],
+  ),
+  buildRow('Add a type', 'adds a type', async (shop, app) => {
+    await app.deploy({ [NAME]: { events: TYPES } })
+    const types = [...TYPES, 'OrderPaid']
+
+    return {
+      prose: [
+        [/Deploy the handler and/, () => app.deploy({ [NAME]: { events: types } })],
+        [/deploy the service/, () => (shop.traffic = [{ type: 'OrderPaid', key: 'order-1' }, ...shop.traffic])],
+      ],
+      receivers: receiving(types, app.deployedAt),
+    }
+  }),
+  buildRow('Remove a type', 'removes a type while its consumer has a backlog', async (shop, app) => {
+    const { firstIndex, catchUp } = await deployLaggingConsumer(shop, app)
+    const events = ['PriceChanged']
+    let removedAt = 0
+    const removeType = async () => {
+      await app.deploy({ [NAME]: { events, handlers: TYPES } })
+      removedAt = app.deployedAt
+    }
+
+    return {
+      prose: [
+        [/Remove the type from `events`/, removeType],
+        [/Wait until its scheduled events/, () => shop.passADay()],
+        [/the consumer has caught up/, catchUp],
+        [/remove its handler/, () => app.deploy({ [NAME]: { events } })],
+      ],
+      receivers: (event) => receiving(event.n < removedAt ? TYPES : events, firstIndex)(event),
+    }
+  }),
+  buildRow('Remove a consumer', 'removes a consumer that has a backlog', async (shop, app) => {
+    const { firstIndex, catchUp } = await deployLaggingConsumer(shop, app)
+    let removedAt = 0
+    const removeTypes = async () => {
+      await app.deploy({ [NAME]: { events: [], handlers: TYPES } })
+      removedAt = app.deployedAt
+    }
+
+    return {
+      prose: [
+        [/Deploy it with `events: \[\]`/, removeTypes],
+        [/Wait until its scheduled events/, () => shop.passADay()],
+        [/it has caught up/, catchUp],
+        [/Remove the call/, () => app.deploy({})],
+        [/Delete the retained queues/, () => app.expectEmptyRetainedQueues()],
+      ],
+      receivers: (event) => (event.n < removedAt ? receiving(TYPES, firstIndex)(event) : []),
+    }
+  }),
+  buildMoveRow('renames a consumer that has a backlog', TYPES),
+  buildMoveRow('moves a type away from a consumer that has a backlog', ['OrderPlaced']),
+  buildRow('Replace a `ConsumerQueue`', 'replaces a ConsumerQueue that has a backlog', async (shop, app) => {
+    const events = ['OrderPlaced']
+    await app.deploy({})
+    const consumer = await addSubscriber(shop, NAME, 'ordered', { OrderPlaced: 'apply' })
+    const firstIndex = shop.committed.length
+    await shop.work()
+
+    // The function reads both queues, but the old one is behind.
+    const takeOld = consumer.take
+    let isOldQueueRead = false
+    consumer.take = async () => [...(await app.take(NAME)), ...(isOldQueueRead ? await takeOld() : [])]
+    const prepare = async () => {
+      await app.deploy({ [NAME]: { events: [], handlers: events } })
+      await pause(shop, NAME)
+    }
+
+    return {
+      prose: [
+        [/Prepare a consumer with the same function/, prepare],
+        [/Deploy its types/, () => app.deploy({ [NAME]: { events } })],
+        [/bus or topic have caught up/, () => (isOldQueueRead = true)],
+        [/already scheduled have been handled/, () => shop.passADay()],
+        [/remove the `ConsumerQueue`/, () => (isOldQueueRead = false)],
+      ],
+      // The subscription also gets earlier events that become due later.
+      receivers: (event) => receiving(events, event.isScheduled === true ? 0 : firstIndex)(event),
+    }
+  }),
+  buildRow(QUEUE_REPLACEMENT, 'replaces a queue destination that has a backlog', async (shop, app) => {
+    await app.deploy({})
+    const firstIndex = shop.committed.length
+    const routes = {
+      'Order*': ['bus', 'ordered', 'archive', NAME],
+      'Price*': ['bus', 'archive', NAME],
+    }
+    await shop.deploy({ [NAME]: await shop.targets.fifoQueue(NAME) }, routes)
+    await shop.work()
+    const consumer = shop.consumer(NAME)
+    consumer.isRunning = false
+
+    const deploy = () => {
+      consumer.take = () => app.take(NAME)
+      return deployUnread(shop, app)
+    }
+    return {
+      prose: [
+        [/dead-letter queue are empty/, () => (consumer.isRunning = true)],
+        [/Deploy the consumer under the same name/, deploy],
+        [/Delete the retained queues/, () => shop.targets.deleteQueue(NAME)],
+      ],
+      receivers: receiving(TYPES, firstIndex),
+    }
+  }),
+  buildQueueReplacementRow('changes the order of a consumer that has a backlog', 'order'),
+  buildQueueReplacementRow('moves its outbox construct while a consumer has a backlog', 'construct'),
+  ...(['consumer', 'type'] as const).map((removed) =>
+    buildRow(
+      ROLLBACK,
+      `recovers from a rollback that removed a ${removed}`,
+      async (shop, app) => {
+        const start = await shop.now()
+        const { firstIndex } = await deployLaggingConsumer(shop, app)
+        shop.consumer(NAME).isRunning = removed === 'type'
+        await shop.work()
+        await app.deploy(removed === 'type' ? { [NAME]: { events: ['PriceChanged'] } } : {})
+
+        const replay = replayFromBus(shop, async () => {
+          await app.deploy({ [NAME]: { events: TYPES, hasReplayDestination: true } })
+          shop.consumer(NAME).isRunning = true
+        })
+        return {
+          ...replay,
+          values: { ...replay.values, '<start>': start },
+          prose: [
+            [/Redeploy as the fix/, nothing],
+            [/Repeat the replay after any events that were scheduled/, nothing],
+            [/Delete any retained queues/, nothing],
+            ...replay.prose,
+          ],
+          // The second replay also finds earlier events that became due later.
+          receivers: (event) => receiving(TYPES, event.isScheduled === true ? 0 : firstIndex)(event),
+          // The consumer has already handled later events of its other type.
+          reorderedAt: removed === 'type' ? [NAME] : [],
+        }
+      },
+      [REPLAY_STEPS],
+    ),
+  ),
+]
