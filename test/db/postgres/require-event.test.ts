@@ -11,7 +11,6 @@ import {
 } from '../../../src/client/drivers/data-api.js'
 import { createOutbox as createPgOutbox } from '../../../src/client/drivers/pg.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
-import { blocksBelow } from '../../support/commands/manual-steps.js'
 import { startTestDataApi } from '../../support/database/data-api.js'
 import { createShop, REQUIRE_EVENT_SQL, runMigration } from '../../support/database/require-event.js'
 import { getExample } from '../../support/manual/code-blocks.js'
@@ -20,7 +19,7 @@ const GUIDE = 'docs/guide/require-an-event.md'
 const guide = readFileSync(GUIDE, 'utf8')
 const ENFORCE_SQL = getExample(guide, 'enforce')
 const REMOVE_SQL = getExample(guide, 'remove')
-const CHECK_SQL = blocksBelow(GUIDE, '## 4. Check the trigger when you alter the table', 'sql')[0]!
+const CHECK_SQL = REQUIRE_EVENT_SQL.slice(REQUIRE_EVENT_SQL.indexOf('DO $$'), REQUIRE_EVENT_SQL.indexOf('DROP TRIGGER'))
 const CHILD_TABLE_SQL = REQUIRE_EVENT_SQL.replaceAll('orders', 'order_lines').replaceAll(/\bid\b/g, 'order_id')
 
 /** Returns SQL that the guide shows within a sentence, and fails if the guide no longer does. */
