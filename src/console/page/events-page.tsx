@@ -35,7 +35,10 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
   const counts = useQuery('groups', isQueued ? view : null, 30)
   const page = useQuery('events', { ...view, order: isQueued ? 'oldest' : 'newest', limit: PAGE_SIZE, cursor }, 30)
 
-  const isWholeList = cursor === undefined && page.answer?.next === null
+  // The count covers the whole queue, so it can end a list before the search through its pages does.
+  const isCounted = cursor === undefined && isQueued && page.answer?.events.length === counts.answer?.total
+  const next = isCounted ? null : page.answer?.next
+  const isWholeList = cursor === undefined && next === null
   const total = isQueued || !isWholeList ? counts.answer?.total : page.answer?.events.length
   // Actions use the filter and time of the response that their count came from.
   const shown = isQueued ? counts.answer : page.answer
@@ -55,7 +58,7 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
       )}
       <ErrorBanner error={page.error} isStale={page.answer !== undefined} />
       {page.answer === undefined && page.error === null && <Loading />}
-      {page.answer?.events.length === 0 && <p class="none">{describeEmptyPage(query, page.answer)}</p>}
+      {page.answer?.events.length === 0 && <p class="none">{describeEmptyPage(query, next !== null)}</p>}
       {page.answer && page.answer.events.length > 0 && (
         <section>
           <h2>
@@ -68,7 +71,7 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
           <EventRows rows={page.answer.events} />
         </section>
       )}
-      <Pager query={query} next={page.answer?.next ? JSON.stringify(page.answer.next) : null} />
+      <Pager query={query} next={next ? JSON.stringify(next) : null} />
     </>
   )
 }
@@ -82,8 +85,8 @@ function parseCursor(text: string | null): ListCursor | undefined {
   }
 }
 
-function describeEmptyPage(query: URLSearchParams, { next }: Calls['events']['answer']): string {
-  if (next !== null) {
+function describeEmptyPage(query: URLSearchParams, hasNextPage: boolean): string {
+  if (hasNextPage) {
     return 'No matches yet. The outbox is too large to search at once, so continue on the next page.'
   }
   if (query.has('page')) {
