@@ -120,6 +120,9 @@ test("every card's and list's count equals its action's preview, even if events 
     for (const earlierStep of steps) {
       await applyStep(earlierStep)
     }
+    // Rejected events get a card only when they're late.
+    const { now } = rig.dialect
+    await rig.query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(HOUR_MS)} WHERE due_at <= ${now}`)
     // Timestamps are compared in milliseconds, so keep the events' times apart from the time of the page.
     await waitForNextMillisecond()
 
@@ -138,7 +141,7 @@ test("every card's and list's count equals its action's preview, even if events 
     }
   })
 
-  await fc.assert(property, { numRuns: 8 })
+  await fc.assert(property, { numRuns: 12, seed: Number(process.env['OUTBOX_SEED'] ?? 1) })
   expect(comparedEvents).toBeGreaterThan(0)
 })
 
