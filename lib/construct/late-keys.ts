@@ -1,13 +1,19 @@
 // Reports KMS keys that an aspect or escape hatch adds to a queue, topic or bus, when it's too late to grant access.
 // These are info messages because the app may grant access in a way we can't detect, and no events are lost.
 import { Annotations } from 'aws-cdk-lib'
+import type { IRole } from 'aws-cdk-lib/aws-iam'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
 import { type FinalKey, findFinalKey, canUseKey } from '../shared/final-keys.js'
 import { afterAspects } from '../shared/final-state.js'
 import { findTokenResource } from '../shared/token-resource.js'
 import type { OutboxDestination } from './destination.js'
-import type { HandlerFunction } from './handler-function.js'
+
+/** One of the outbox's functions. */
+interface Sender {
+  readonly handler: string
+  readonly role: IRole
+}
 
 const LATE_KEY_PROBLEM = 'uses a KMS key set by an aspect or an escape hatch'
 
@@ -15,7 +21,7 @@ export function checkDestinationKey(
   scope: Construct,
   name: string,
   destination: OutboxDestination,
-  relay: HandlerFunction,
+  relay: Sender,
 ): void {
   const isV2Bus = destination.settings.type === 'eventbridgev2'
   afterAspects(scope, () => {
@@ -31,7 +37,7 @@ export function checkDestinationKey(
   })
 }
 
-export function checkFailedInvocationsKey(queue: IQueue, senders: readonly HandlerFunction[]): void {
+export function checkFailedInvocationsKey(queue: IQueue, senders: readonly Sender[]): void {
   afterAspects(queue, () => {
     const key = findFinalKey(queue, queue.encryptionMasterKey)
     if (key === undefined) {
@@ -49,7 +55,7 @@ export function checkFailedInvocationsKey(queue: IQueue, senders: readonly Handl
   })
 }
 
-function suggestKeyGrant({ resource }: FinalKey, functions: readonly HandlerFunction[]): string {
+function suggestKeyGrant({ resource }: FinalKey, functions: readonly Sender[]): string {
   // The suggested code needs a non-null assertion because `migrateFunction` can be undefined.
   const calls = functions.map(
     ({ handler }) => `key.grantEncryptDecrypt(outbox.${handler}Function${handler === 'migrate' ? '!' : ''})`,

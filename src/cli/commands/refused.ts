@@ -12,6 +12,7 @@ import { findPayloadProblem, type PayloadProblem } from '../../operations/action
 import { isUnresolved } from '../../operations/actions/execute.js'
 import { REFUSED_ROW_RISKS } from '../../operations/actions/risks.js'
 import { printableJson } from '../../operations/format/escape.js'
+import { pluralize } from '../../operations/format/text.js'
 import { readDatabaseNowMs } from '../../store/monitor/doctor.js'
 import {
   listRefusedRows,
@@ -32,7 +33,6 @@ import {
   SAMPLE_ROWS,
 } from '../output/refused-text.js'
 import { writeJson } from '../output/terminal.js'
-import { pluralize } from '../output/text.js'
 import { readActor } from './actor.js'
 import { type CommandContext, formatExamples, jsonFlag, withOutboxToChange } from './command.js'
 

@@ -2,10 +2,10 @@ import { createRing, loadLambdaSdk, type Ring } from '../../client/doorbell/ring
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import { printable } from '../../operations/format/escape.js'
+import { formatAge } from '../../operations/format/text.js'
 import { readSchedule } from '../../store/meta/schedule.js'
 import { parseRegion, type Connection } from '../options/connection.js'
 import type { Terminal } from '../output/terminal.js'
-import { formatAge } from '../output/text.js'
 import { withDatabase } from './command.js'
 
 const READ_TIMEOUT_MS = 5_000

@@ -1,10 +1,10 @@
 import { statusLabel } from '../../core/model/debezium.js'
 import { printable } from '../../operations/format/escape.js'
-import { formatDeliveryError } from '../../operations/format/text.js'
+import { formatDeliveryError, formatRelativeTime, pluralize, truncateText } from '../../operations/format/text.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { describeDestination } from './filter-text.js'
 import type { Terminal } from './terminal.js'
-import { type Column, pluralize, formatRelativeTime, truncateText, tableLines } from './text.js'
+import { type Column, tableLines } from './text.js'
 import { fitsWidth, wrapList, wrapProse } from './wrap.js'
 
 /** The maximum width of an aggregate or key. It fits two prefixed UUIDs so that users can copy full values. */

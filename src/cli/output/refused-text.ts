@@ -2,8 +2,9 @@ import { PAYLOAD_IS_STRING, PAYLOAD_NOT_JSON } from '../../core/model/stored-tex
 import type { PayloadProblem } from '../../operations/actions/payload-problem.js'
 import type { Correction } from '../../operations/actions/refused-rows.js'
 import { printable } from '../../operations/format/escape.js'
+import { formatRelativeTime, formatTimestamp, pluralize, truncateText } from '../../operations/format/text.js'
 import type { RefusedRow, RefusedValues } from '../../store/adoption/refused-rows.js'
-import { pluralize, fieldLines, formatTimestamp, proseTableLines, formatRelativeTime, truncateText } from './text.js'
+import { fieldLines, proseTableLines } from './text.js'
 
 export const SAMPLE_ROWS = 10
 

@@ -4,8 +4,8 @@ import { computeDestinationThroughputs } from '../../operations/diagnostics/thro
 import type { Check } from '../../operations/format/checks.js'
 import { describeDestinationState } from '../../operations/format/destination-state.js'
 import { printable } from '../../operations/format/escape.js'
-import { atLeast, formatTimeToDrain } from '../../operations/format/text.js'
-import { type Column, formatAge, tableLines } from './text.js'
+import { atLeast, formatAge, formatTimeToDrain } from '../../operations/format/text.js'
+import { type Column, tableLines } from './text.js'
 import { fitsWidth, wrapList, wrapProse } from './wrap.js'
 
 /** Formats the destinations using the first layout that fits: a table, a table without empty columns, or a list. */

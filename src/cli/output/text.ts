@@ -1,14 +1,6 @@
 import { printable } from '../../operations/format/escape.js'
 import { fitsWidth, wrapProse } from './wrap.js'
 
-export {
-  formatAge,
-  pluralize,
-  formatTimestamp,
-  formatRelativeTime,
-  truncateText,
-} from '../../operations/format/text.js'
-
 /** Defines one column of a text table. */
 export interface Column<Row> {
   readonly title: string

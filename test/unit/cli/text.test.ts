@@ -1,15 +1,13 @@
 import { describe, expect, it } from 'vitest'
+import { formatSchemaLocation, fieldLines, tableLines } from '../../../src/cli/output/text.js'
+import { printable } from '../../../src/operations/format/escape.js'
 import {
   formatAge,
-  pluralize,
-  formatSchemaLocation,
-  fieldLines,
-  formatTimestamp,
   formatRelativeTime,
+  formatTimestamp,
+  pluralize,
   truncateText,
-  tableLines,
-} from '../../../src/cli/output/text.js'
-import { printable } from '../../../src/operations/format/escape.js'
+} from '../../../src/operations/format/text.js'
 
 describe('terminal output', () => {
   it.each([
