@@ -1,6 +1,6 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
-import type { Deadline } from '../src/core/model/deadline.js'
-import { createHttpsAgent } from '../src/db/shared/https-agent.js'
+import type { Deadline } from '../src/platform/deadline.js'
+import { createHttpsAgent } from '../src/platform/https-agent.js'
 
 /** The timeout for the Invoke call, which would otherwise hang in a subnet that has no route to Lambda. */
 const TIMEOUT_MS = 10_000

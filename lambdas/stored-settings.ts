@@ -1,7 +1,7 @@
 import { joinSettings, type StoredSettings, storedSettingsVariables } from '../src/config/stored-settings.js'
-import type { Clock } from '../src/core/model/clock.js'
-import { type Deadline, deadlineAfter, earlierDeadline } from '../src/core/model/deadline.js'
 import { ConfigurationError } from '../src/core/model/errors.js'
+import type { Clock } from '../src/platform/clock.js'
+import { type Deadline, deadlineAfter, earlierDeadline } from '../src/platform/deadline.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 

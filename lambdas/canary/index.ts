@@ -1,9 +1,9 @@
+import { nextEventId } from '../../src/client/writer/event-id.js'
 import { canarySettings } from '../../src/config/settings.js'
 import { canary, type CanaryReport } from '../../src/core/relay/canary.js'
-import { systemClock } from '../../src/db/shared/system-clock.js'
+import { systemClock } from '../../src/platform/system-clock.js'
 import { detectEngineName } from '../../src/store/shared/engine-name.js'
 import { writingOn } from '../../src/store/writing.js'
-import { nextEventId } from '../../src/client/writer/event-id.js'
 import { createHandler, type HandlerContext, type Invocation } from '../handler.js'
 import { ringRelay } from '../wake-ups.js'
 

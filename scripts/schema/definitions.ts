@@ -1,7 +1,7 @@
 // Records the definitions that a guarantee depends on, so that `doctor` and `migrate` can compare an outbox with them.
-import { deadlineAfter } from '../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../src/platform/deadline.js'
 import { openDatabase } from '../../src/db/open-database.js'
-import { systemClock } from '../../src/db/shared/system-clock.js'
+import { systemClock } from '../../src/platform/system-clock.js'
 import { engines } from '../../src/store/engine.js'
 import { schemaFile, type SqlSources } from '../../src/store/schema-files.js'
 import { parseDefinitionKey, toRoutineName } from '../../src/store/schema/definitions.js'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
-import { findClosestName } from './closest-name.js'
+import { findClosestName } from '../platform/closest-name.js'
 import { shorten, showSetting, getValueAtPath, describeRequirement } from './problem.js'
 
 /**

@@ -1,6 +1,6 @@
 import type { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
-import { isPlainData } from '../core/model/value-types.js'
+import { isPlainData } from '../platform/value-types.js'
 import { databaseSettings } from './settings.js'
 
 /** Throws a `ConfigurationError` with the property name followed by `problem`, which should include the fix. */

@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../core/model/errors.js'
-import { readBody } from '../runtime/process/http-server.js'
+import { readBody } from '../platform/request-body.js'
 import type { ConsoleContext } from './handlers.js'
-import { createSignIn, type SignIn } from './sign-in.js'
 import { serveConsole } from './router.js'
+import { createSignIn, type SignIn } from './sign-in.js'
 
 /** The request size limit. It fits the largest valid body, which lists the request IDs of 10,000 batches. */
 const MAX_BODY_BYTES = 1024 * 1024

@@ -1,7 +1,7 @@
 import type { SettingValues, cleanupSettings } from '../config/settings.js'
-import { deadlineAfter, unlessStopped } from '../core/model/deadline.js'
 import { cleanupPass, type CleanupTotals } from '../core/relay/cleanup-pass.js'
-import { systemClock } from '../db/shared/system-clock.js'
+import { deadlineAfter, unlessStopped } from '../platform/deadline.js'
+import { systemClock } from '../platform/system-clock.js'
 import type { JobContext, JobRun } from './job.js'
 
 /** The time reserved for the last transaction so that a run that's out of time reports `behind` instead of failing. */

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { parseJsonObject } from '../core/model/json.js'
+import { parseJsonObject } from '../platform/json.js'
 
 /** A database user's secret is a JSON object with at least these fields. */
 export interface Login {

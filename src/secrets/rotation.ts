@@ -3,9 +3,9 @@ import {
   UpdateSecretVersionStageCommand,
   type SecretsManagerClient,
 } from '@aws-sdk/client-secrets-manager'
-import type { Clock } from '../core/model/clock.js'
 import { alternateName, type DatabaseUser, PasswordRefusedError, type UserRole } from '../core/model/database-user.js'
 import { ConfigurationError, OutboxError } from '../core/model/errors.js'
+import type { Clock } from '../platform/clock.js'
 import { type Login, generatePassword } from './login.js'
 import {
   readLogin,

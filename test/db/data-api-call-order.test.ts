@@ -8,7 +8,7 @@ import {
 } from '@aws-sdk/client-rds-data'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createDataApiDatabase, createRdsDataClient } from '../../src/client/drivers/data-api.js'
-import { systemClock } from '../../src/db/shared/system-clock.js'
+import { systemClock } from '../../src/platform/system-clock.js'
 import { inboxStores } from '../../src/store/inbox-stores.js'
 import { PlanDatabase } from '../support/library/database.js'
 import { Throttler } from '../support/library/throttling.js'

@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-rds-data'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createDataApiDatabase, createRdsDataClient } from '../../src/client/drivers/data-api.js'
-import { systemClock, systemRandom } from '../../src/db/shared/system-clock.js'
+import { systemClock, systemRandom } from '../../src/platform/system-clock.js'
 import { PlanDatabase } from '../support/library/database.js'
 
 const { api, sdk, target } = await PlanDatabase.start()

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createDataApiDatabase, type DataApiTransaction } from '../../src/client/drivers/data-api.js'
 import { createInbox as createPgInbox } from '../../src/client/drivers/pg.js'
-import { processWide } from '../../src/core/model/process-wide.js'
+import { processWide } from '../../src/platform/process-wide.js'
 import { createDataApiDatabase as createOperatorDatabase } from '../../src/db/data-api/database.js'
 import { PlanDatabase } from '../support/library/database.js'
 import { createPlanDrivers, type Driver } from '../support/library/drivers.js'

@@ -5,7 +5,7 @@ import { drizzle } from 'drizzle-orm/aws-data-api/pg'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as dataApi from '../../src/client/drivers/data-api.js'
 import { createInbox, createOutbox, type DrizzleTransaction } from '../../src/client/drivers/drizzle.js'
-import { systemClock } from '../../src/db/shared/system-clock.js'
+import { systemClock } from '../../src/platform/system-clock.js'
 import { inboxSql } from '../../src/store/migrate/schema-sql.js'
 import { operatorRig } from '../support/commands/operator-rig.js'
 

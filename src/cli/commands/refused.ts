@@ -1,6 +1,8 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
+import { isUnresolved } from '../../operations/actions/execute.js'
+import { findPayloadProblem, type PayloadProblem } from '../../operations/actions/payload-problem.js'
 import {
   type Audit,
   type Correction,
@@ -8,18 +10,16 @@ import {
   openRefusedRow,
   sendRefusedRows,
 } from '../../operations/actions/refused-rows.js'
-import { findPayloadProblem, type PayloadProblem } from '../../operations/actions/payload-problem.js'
-import { isUnresolved } from '../../operations/actions/execute.js'
 import { REFUSED_ROW_RISKS } from '../../operations/actions/risks.js'
-import { printableJson } from '../../operations/format/escape.js'
-import { pluralize } from '../../operations/format/text.js'
-import { readDatabaseNowMs } from '../../store/monitor/doctor.js'
+import { printableJson } from '../../platform/escape.js'
+import { pluralize } from '../../platform/text.js'
 import {
   listRefusedRows,
   readRefusedValues,
   type RefusedRow,
   type RefusedRowFilter,
 } from '../../store/adoption/refused-rows.js'
+import { readDatabaseNowMs } from '../../store/monitor/doctor.js'
 import { addConnectionOptions, type Connection, type ConnectionOptions, readConnection } from '../options/connection.js'
 import { addCorrectionOptions, correctionFlags, type CorrectionOptions, readCorrection } from '../options/correction.js'
 import { limitUpTo, readReason, reasonOption } from '../options/option.js'

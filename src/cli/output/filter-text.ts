@@ -1,4 +1,4 @@
-import { printable } from '../../operations/format/escape.js'
+import { printable } from '../../platform/escape.js'
 import type { ActionFilter, EventFilter } from '../../store/shared/engine-port.js'
 
 /** Describes a filter, such as `failed events at "queue" of type OrderPaid`. */

@@ -1,8 +1,8 @@
-import { parseJsonObject } from '../../core/model/json.js'
-import type { Exchange } from '../../local/stack.js'
 import { parseEntries } from '../../local/protocol/entries.js'
-import { printable } from '../../operations/format/escape.js'
-import { pluralize } from '../../operations/format/text.js'
+import type { Exchange } from '../../local/stack.js'
+import { printable } from '../../platform/escape.js'
+import { parseJsonObject } from '../../platform/json.js'
+import { pluralize } from '../../platform/text.js'
 
 /** Messages within this interval are summarized in one line per destination to avoid drowning out errors. */
 const FLUSH_INTERVAL_MS = 500

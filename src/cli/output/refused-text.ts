@@ -1,8 +1,9 @@
 import { PAYLOAD_IS_STRING, PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
 import type { PayloadProblem } from '../../operations/actions/payload-problem.js'
 import type { Correction } from '../../operations/actions/refused-rows.js'
-import { printable } from '../../operations/format/escape.js'
-import { formatRelativeTime, formatTimestamp, pluralize, truncateText } from '../../operations/format/text.js'
+import { formatRelativeTime, formatTimestamp } from '../../operations/format/text.js'
+import { printable } from '../../platform/escape.js'
+import { pluralize, truncateText } from '../../platform/text.js'
 import type { RefusedRow, RefusedValues } from '../../store/adoption/refused-rows.js'
 import { fieldLines, proseTableLines } from './text.js'
 

@@ -3,8 +3,8 @@ import type { DeliveryState } from '../../operations/diagnostics/delivery-state.
 import { computeDestinationThroughputs } from '../../operations/diagnostics/throughput.js'
 import type { Check } from '../../operations/format/checks.js'
 import { describeDestinationState } from '../../operations/format/destination-state.js'
-import { printable } from '../../operations/format/escape.js'
 import { atLeast, formatAge, formatTimeToDrain } from '../../operations/format/text.js'
+import { printable } from '../../platform/escape.js'
 import { type Column, tableLines } from './text.js'
 import { fitsWidth, wrapList, wrapProse } from './wrap.js'
 

@@ -1,4 +1,4 @@
-import { printableJson } from '../../operations/format/escape.js'
+import { printableJson } from '../../platform/escape.js'
 import { wrapProse } from './wrap.js'
 
 const MESSAGE_PREFIX = 'outbox: '

@@ -1,4 +1,4 @@
-import { printable } from '../../operations/format/escape.js'
+import { printable } from '../../platform/escape.js'
 import { fitsWidth, wrapProse } from './wrap.js'
 
 /** Defines one column of a text table. */

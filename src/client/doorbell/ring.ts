@@ -1,9 +1,9 @@
 import type * as Lambda from '@aws-sdk/client-lambda'
-import { coalesceCalls } from '../../core/model/concurrency.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { doorbellState, ringEvent } from '../../core/model/invocation.js'
-import { emitWarning } from '../../core/model/node-process.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
+import { coalesceCalls } from '../../platform/concurrency.js'
+import { emitWarning } from '../../platform/node-process.js'
 import { withinTimeout } from '../../platform/timeout.js'
 
 /** The timeout for invoking the relay. Lambda normally accepts an asynchronous invocation much faster. */

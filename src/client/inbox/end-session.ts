@@ -1,5 +1,5 @@
-import { isError } from '../../core/model/value-types.js'
 import { withinTimeout } from '../../platform/timeout.js'
+import { isError } from '../../platform/value-types.js'
 import { inboxStores } from '../../store/inbox-stores.js'
 import type { SessionEnd } from '../../store/shared/inbox-port.js'
 import type { InboxSession, InNewSession } from './session.js'

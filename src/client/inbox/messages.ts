@@ -1,6 +1,6 @@
 import { REPLAY_ID_HEADER, type ReceivedEvent } from '../../core/model/received-event.js'
-import { isBytes } from '../../core/model/value-types.js'
-import { toFields, findEventInContent, createNoEventError, parseMessageJson, type Label } from './message-content.js'
+import { isBytes, toFields } from '../../platform/value-types.js'
+import { findEventInContent, createNoEventError, parseMessageJson, type Label } from './message-content.js'
 
 /** A Kafka record from KafkaJS, `@platformatic/kafka`, the Confluent client, node-rdkafka or a Lambda event source. */
 export interface KafkaRecord {

@@ -1,5 +1,6 @@
 import type { Context, Span } from '@opentelemetry/api'
 import { relayVersion } from '../../core/model/version.js'
+import { toFields } from '../../platform/value-types.js'
 import {
   newContext,
   type OpenTelemetry,
@@ -16,7 +17,6 @@ import {
   TRACER_NAME,
 } from '../../telemetry/tracing/conventions.js'
 import { continueTrace, parseTraceparent } from '../../telemetry/tracing/trace-context.js'
-import { toFields } from './message-content.js'
 
 export interface Delivery {
   /** The event as it was received, or only its id. */

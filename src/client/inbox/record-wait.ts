@@ -1,8 +1,7 @@
 // A transaction that's abandoned without a rollback keeps its inbox record locked, which lasts three minutes with the
 // Data API. These strategies control how long another delivery of the same event waits for the lock.
 import { OutboxError } from '../../core/model/errors.js'
-import { isError } from '../../core/model/value-types.js'
-import { toFields } from './message-content.js'
+import { isError, toFields } from '../../platform/value-types.js'
 
 /** How long a redelivered event waits for a locked inbox record. The database enforces this timeout. */
 const REDELIVERY_WAIT_MS = 1_000

@@ -1,8 +1,8 @@
 // Detects `inbox.once` inside a handler for the same consumer and event, where its effect would always be skipped.
 import type * as AsyncHooks from 'node:async_hooks'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { findBuiltinModule } from '../../core/model/node-process.js'
-import { processWide } from '../../core/model/process-wide.js'
+import { findBuiltinModule } from '../../platform/node-process.js'
+import { processWide } from '../../platform/process-wide.js'
 import type { InboxScope } from '../../store/shared/inbox-port.js'
 import type { InsertedRecord } from './record.js'
 import type { InboxSession } from './session.js'

@@ -1,7 +1,7 @@
 // The SQS calls behind `sqsHandler`'s `sqs` option.
 import { ConfigurationError } from '../../core/model/errors.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
-import { toFields } from './message-content.js'
+import { toFields } from '../../platform/value-types.js'
 import type { RetryPolicy } from './sqs-retry-delay.js'
 
 type Call<Response> = (input: object, options: { readonly abortSignal: AbortSignal }) => Promise<Response>

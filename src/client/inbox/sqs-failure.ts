@@ -1,7 +1,7 @@
 // Describes a failed message for `onFailure` and the default logger.
 import type { ReceivedEvent } from '../../core/model/received-event.js'
+import { toFields } from '../../platform/value-types.js'
 import { formatErrorWithoutValues, isLocalContext } from './failure-text.js'
-import { toFields } from './message-content.js'
 import { fromSqs, getAttempt, type SqsRecord } from './sqs-record.js'
 
 /** Identifies a message that failed. It contains no payload, so it's safe to log. */

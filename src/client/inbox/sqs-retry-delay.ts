@@ -1,5 +1,5 @@
 // Decides when a failed message should return to its queue.
-import { toFields } from './message-content.js'
+import { toFields } from '../../platform/value-types.js'
 import { getAttempt, type SqsRecord } from './sqs-record.js'
 
 const QUICK_RETRY_SECONDS = [2, 10, 30]

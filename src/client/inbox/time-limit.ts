@@ -1,5 +1,5 @@
 import { OutboxError } from '../../core/model/errors.js'
-import { toFields } from './message-content.js'
+import { toFields } from '../../platform/value-types.js'
 
 /** The part of the Lambda context that the inbox uses. */
 export interface LambdaContext {

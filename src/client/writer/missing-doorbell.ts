@@ -1,5 +1,5 @@
 import { doorbellState } from '../../core/model/invocation.js'
-import { emitWarning } from '../../core/model/node-process.js'
+import { emitWarning } from '../../platform/node-process.js'
 
 /** Warns once per process if the relay should be invoked after each commit but the process has no doorbell. */
 export function warnIfDoorbellMissing(): void {

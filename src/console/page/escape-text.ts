@@ -1,5 +1,5 @@
 import { options, type VNode } from 'preact'
-import { printable, printableJson } from '../../operations/format/escape.js'
+import { printable, printableJson } from '../../platform/escape.js'
 
 /** Props that contain user-visible text. */
 const textProps = ['children', 'title', 'aria-label']

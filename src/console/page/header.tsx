@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { shellQuote } from '../../operations/format/escape.js'
 import { parseUuid } from '../../operations/input/uuid.js'
+import { shellQuote } from '../../platform/escape.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { getErrorMessage, call } from './shared/call.js'
 import { Copy } from './shared/components.js'

@@ -2,12 +2,12 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { HeaderChange } from '../../destinations/shared/cloud-event-headers.js'
 import { describeHeaderChange } from '../../operations/format/header-text.js'
-import { indentJson } from '../../operations/format/indent-json.js'
+import { indentJson } from '../../platform/indent-json.js'
 import type { WrittenEvent } from '../../store/list/event-history.js'
-import { CommandLine, ErrorBanner } from './shared/components.js'
 import { call, getErrorMessage } from './shared/call.js'
-import { useSchemaFlag } from './shared/outbox.js'
+import { CommandLine, ErrorBanner } from './shared/components.js'
 import { formatGroupedNumber } from './shared/format.js'
+import { useSchemaFlag } from './shared/outbox.js'
 
 const maxBytes = 256 * 1024
 

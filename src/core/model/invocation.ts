@@ -1,4 +1,4 @@
-import { processWide } from './process-wide.js'
+import { processWide } from '../../platform/process-wide.js'
 
 /**
  * The event that the doorbell sends to the relay. The relay drains the outbox and returns, regardless of its profile.

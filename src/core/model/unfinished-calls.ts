@@ -1,6 +1,6 @@
 // A caller might forget to await a write. When we control the commit, it must wait for that write and fail if the write
 // fails.
-import { processWide } from './process-wide.js'
+import { processWide } from '../../platform/process-wide.js'
 
 const { watched, failed, effects } = processWide('unfinished-calls', () => ({
   watched: new WeakMap<object, Set<Call<unknown>>>(),

@@ -1,4 +1,4 @@
-import type { Clock } from '../model/clock.js'
+import type { Clock } from '../../platform/clock.js'
 import type { Claim, ClaimRequest, OutboxStore, Report } from '../ports/index.js'
 
 /** A relay is keeping up if it claims events within this time of becoming due. */

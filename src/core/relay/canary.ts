@@ -1,5 +1,5 @@
+import type { Clock } from '../../platform/clock.js'
 import type { BodyFormat } from '../model/event.js'
-import type { Clock } from '../model/clock.js'
 import type { Telemetry } from '../ports/index.js'
 
 /** This event type is reserved for canaries. */

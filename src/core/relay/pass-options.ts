@@ -1,5 +1,5 @@
-import type { Clock, Random } from '../model/clock.js'
-import type { Deadline } from '../model/deadline.js'
+import type { Clock, Random } from '../../platform/clock.js'
+import type { Deadline } from '../../platform/deadline.js'
 import type { AttemptObserver, OutboxStore, Publisher, Telemetry } from '../ports/index.js'
 import type { DispatcherSettings } from './dispatcher.js'
 

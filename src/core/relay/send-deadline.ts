@@ -1,4 +1,4 @@
-import type { Deadline } from '../model/deadline.js'
+import type { Deadline } from '../../platform/deadline.js'
 import { SETTLE_MS } from './claimer.js'
 import type { Dispatcher } from './dispatcher.js'
 import type { RelayPassOptions } from './pass-options.js'

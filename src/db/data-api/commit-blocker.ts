@@ -1,7 +1,7 @@
 // The Data API commits whatever is left of a transaction and reports success, even if the database aborted it or an
 // `outbox.write` failed. The clients therefore remember these failures and fail the commit themselves.
 import { SqlError } from '../../core/model/errors.js'
-import { processWide } from '../../core/model/process-wide.js'
+import { processWide } from '../../platform/process-wide.js'
 import { toTransactionLostError } from '../shared/transaction.js'
 import { setsSavepoint, undoesChanges } from './statement-kind.js'
 

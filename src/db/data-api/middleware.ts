@@ -1,5 +1,5 @@
 // Don't import the SDK here. This file must work with the service's own client, which can be any version.
-import { processWide } from '../../core/model/process-wide.js'
+import { processWide } from '../../platform/process-wide.js'
 
 /**
  * Marks the input of the calls that `createDataApiDatabase` makes, in case the service shares its client with other

@@ -1,4 +1,4 @@
-import { TIMED_OUT } from '../../core/model/deadline.js'
+import { TIMED_OUT } from '../../platform/deadline.js'
 
 /** Thrown when the caller stops waiting. The operation itself might still be running. */
 export class TimeoutError extends Error {

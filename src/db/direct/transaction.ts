@@ -1,6 +1,6 @@
-import type { Deadline } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlTransaction } from '../../core/ports/index.js'
+import type { Deadline } from '../../platform/deadline.js'
 import { createDeadlineError } from '../shared/retry.js'
 import { createSerializer, toTransactionLostError } from '../shared/transaction.js'
 import { ATTEMPT_TIMEOUT_MS, unwrapFailure, type Connector } from './connector.js'

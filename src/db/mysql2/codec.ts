@@ -1,6 +1,6 @@
 import type { FieldPacket, ResultSetHeader } from 'mysql2'
-import { isBytes } from '../../core/model/value-types.js'
 import type { SqlRow, SqlValue } from '../../core/ports/index.js'
+import { isBytes } from '../../platform/value-types.js'
 import type { Query, QueryResult } from '../direct/driver.js'
 import { decodeText } from '../shared/values.js'
 import { toMysqlStringLiteral } from './sql-text.js'

@@ -1,6 +1,6 @@
-import type { Clock } from '../../core/model/clock.js'
-import { type Deadline, deadlineAfter, earlierDeadline } from '../../core/model/deadline.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
+import type { Clock } from '../../platform/clock.js'
+import { type Deadline, deadlineAfter, earlierDeadline } from '../../platform/deadline.js'
 
 /**
  * Options common to all connection types.

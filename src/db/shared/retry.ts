@@ -1,7 +1,7 @@
-import type { Clock, Random } from '../../core/model/clock.js'
-import type { Deadline } from '../../core/model/deadline.js'
 import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 import { inheritAdvice } from '../../core/model/general-advice.js'
+import type { Clock, Random } from '../../platform/clock.js'
+import type { Deadline } from '../../platform/deadline.js'
 
 const backoffBaseMs = 100
 const backoffCapMs = 5_000

@@ -1,6 +1,6 @@
-import type { Clock } from '../../core/model/clock.js'
-import type { Deadline } from '../../core/model/deadline.js'
-import { Signal } from '../../core/model/concurrency.js'
+import type { Clock } from '../../platform/clock.js'
+import { Signal } from '../../platform/concurrency.js'
+import type { Deadline } from '../../platform/deadline.js'
 
 /**
  * The maximum total size of pipelined requests. Large enough to hide network latency, but small enough to limit

@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/model/clock.js'
+import type { Clock } from '../../platform/clock.js'
 import { withinTimeout } from '../../platform/timeout.js'
 import { type Broker, hasNewLeader } from './partitions.js'
 import type { Metadata, TopicProducer } from './producer.js'

@@ -11,7 +11,7 @@ import type {
 } from '@platformatic/kafka'
 import type { PublishResult } from '../../core/model/outcome.js'
 import type { Message } from '../../core/ports/index.js'
-import { systemClock } from '../../db/shared/system-clock.js'
+import { systemClock } from '../../platform/system-clock.js'
 import { withinTimeout } from '../../platform/timeout.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
 import type { KafkaClient } from './client.js'

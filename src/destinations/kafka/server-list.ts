@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/model/clock.js'
+import type { Clock } from '../../platform/clock.js'
 import type { Address } from './partitions.js'
 
 /**

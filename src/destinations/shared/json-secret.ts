@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { parseJsonObject } from '../../core/model/json.js'
+import { parseJsonObject } from '../../platform/json.js'
 import { quoteOrRedactName } from './credentials.js'
 import { SecretError, type Warn } from './secret-reader.js'
 

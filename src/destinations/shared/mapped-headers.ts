@@ -1,9 +1,9 @@
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { HeaderMapping, HeaderSource } from '../../core/model/header-source.js'
-import { parseJsonObject } from '../../core/model/json.js'
 import { MAPPED_HEADER } from '../../core/model/stored-texts.js'
-import type { EncodingFailure } from './message-text.js'
+import { parseJsonObject } from '../../platform/json.js'
 import { formatRfc3339 } from './cloud-event.js'
+import type { EncodingFailure } from './message-text.js'
 
 /** A header and its value. The value is null if the event's header is JSON's `null`. */
 export type MappedHeader = readonly [name: string, value: string | null]

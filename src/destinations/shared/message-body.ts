@@ -1,6 +1,6 @@
 import type { OutboundEvent } from '../../core/model/event.js'
-import { parseJsonObject } from '../../core/model/json.js'
 import type { Publisher } from '../../core/ports/index.js'
+import { parseJsonObject } from '../../platform/json.js'
 import type { BodyOptions } from './body-options.js'
 import { type ByteLimit, toRequestLimits } from './byte-limit.js'
 import type { ReducedHeaders } from './cloud-event-headers.js'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { json } from 'node:stream/consumers'
-import { systemClock } from '../../db/shared/system-clock.js'
+import { systemClock } from '../../platform/system-clock.js'
 import type { PlainSql } from '../server/contract.js'
 
 interface Message {

@@ -1,14 +1,14 @@
 import { OutboxError } from '../../core/model/errors.js'
-import { systemClock } from '../../db/shared/system-clock.js'
-import { pluralize } from '../../operations/format/text.js'
+import { systemClock } from '../../platform/system-clock.js'
+import { pluralize } from '../../platform/text.js'
 import { consoleAddress } from '../console/path.js'
 import type { PlainSql } from '../server/contract.js'
 import type { DatabaseServerOptions } from '../setup/database-server.js'
 import { startLocalStack, type LocalStack } from '../stack.js'
 import { startConsumer, type Consumer } from './consumer.js'
+import { killRelay, loseMessages, takeQueueDown } from './faults.js'
 import { listViolatedGuarantees, countOrders, formatLedger, readLedger, type Ledger } from './ledger.js'
 import { createShop, type Shop } from './shop.js'
-import { killRelay, loseMessages, takeQueueDown } from './faults.js'
 
 export interface DemoOptions extends Pick<DatabaseServerOptions, 'engine'> {
   /**

@@ -1,4 +1,4 @@
-import { systemClock } from '../../db/shared/system-clock.js'
+import { systemClock } from '../../platform/system-clock.js'
 import { countQueued } from '../../store/actions/actions.js'
 import { withDataApi } from '../setup/database.js'
 import type { LocalStack } from '../stack.js'

@@ -1,4 +1,4 @@
-import { systemClock } from '../../db/shared/system-clock.js'
+import { systemClock } from '../../platform/system-clock.js'
 import type { PlainSql } from '../server/contract.js'
 
 /** The shop and consumer tables. `received.order_id` isn't unique so that duplicates can be counted. */

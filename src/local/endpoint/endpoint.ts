@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { readBody } from '../../runtime/process/http-server.js'
+import { readBody } from '../../platform/request-body.js'
 import { isConsole } from '../console/path.js'
-import type { Reply } from './gateway.js'
 import type { ServiceRequest } from '../shared/service.js'
+import type { Reply } from './gateway.js'
 
 /**
  * The maximum request body. It's twice the largest service limit so that each emulator can return its own size error.

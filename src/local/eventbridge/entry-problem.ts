@@ -1,4 +1,4 @@
-import { tryParseJson } from '../../core/model/json.js'
+import { tryParseJson } from '../../platform/json.js'
 import { isObject, text } from '../protocol/service-call.js'
 
 /** The `PutEvents` size limit. AWS documents it as "1 MB", so use the stricter, decimal interpretation. */

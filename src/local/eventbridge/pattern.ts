@@ -1,7 +1,7 @@
-import { tryParseJson } from '../../core/model/json.js'
+import { tryParseJson } from '../../platform/json.js'
 import { isObject } from '../protocol/service-call.js'
-import { type Matcher, compileMatcher } from './matchers.js'
 import { PatternError } from './errors.js'
+import { type Matcher, compileMatcher } from './matchers.js'
 
 /**
  * Compiles an EventBridge event pattern: exact values, prefix, suffix, equals-ignore-case, wildcard, anything-but,

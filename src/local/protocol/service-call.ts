@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { parseJsonObject } from '../../core/model/json.js'
+import { parseJsonObject } from '../../platform/json.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 
 export const SERVICES = ['sqs', 'sns', 'events', 'rds-data', 'secretsmanager', 'sts', 'lambda', 'scheduler'] as const

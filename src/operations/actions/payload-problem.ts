@@ -1,8 +1,8 @@
 // Explains why the database refuses a payload as JSON. The explanation never quotes the payload.
 import { printParseErrorCode, visit } from '../../config/file/bundled-packages.js'
-import { tryParseJson } from '../../core/model/json.js'
 import { PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
+import { tryParseJson } from '../../platform/json.js'
 import { readRefusedText, type RefusedRow } from '../../store/adoption/refused-rows.js'
 import { findJsonProblem } from '../../store/mysql/writing.js'
 import { detectEngineName } from '../../store/shared/engine-name.js'

@@ -1,5 +1,5 @@
 import { SqlError } from '../../core/model/errors.js'
-import { printable } from './escape.js'
+import { printable } from '../../platform/escape.js'
 
 const undefinedSchemaCodes: readonly unknown[] = ['3F000', 1049, 1044]
 /** PostgreSQL and MySQL error codes for an undefined table, function or schema. */

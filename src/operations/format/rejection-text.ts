@@ -1,17 +1,10 @@
 import { RETRY_AFTER } from '../../core/model/outcome.js'
 import { plainCode } from '../../destinations/shared/fault-codes.js'
+import { type CountFormat, pluralize, truncateText } from '../../platform/text.js'
 import type { Contrast, Trait } from '../diagnostics/contrast.js'
 import type { BlockingEvents, DeliveryError, Diagnostic, RejectedEvents } from '../diagnostics/diagnostic.js'
 import { describeBottleneck, throttlingFix } from './bottleneck-text.js'
-import {
-  atLeast,
-  type CountFormat,
-  pluralize,
-  type Explanation,
-  formatAge,
-  quoteUnlessPlain,
-  truncateText,
-} from './text.js'
+import { atLeast, type Explanation, formatAge, quoteUnlessPlain } from './text.js'
 
 type DiagnosticWithCause<Cause> = Extract<Diagnostic, { readonly cause: Cause }>
 

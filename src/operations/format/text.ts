@@ -1,4 +1,5 @@
 import { GAVE_UP } from '../../core/model/stored-texts.js'
+import { truncateText } from '../../platform/text.js'
 import type { Throughput } from '../diagnostics/throughput.js'
 
 /** Advice for a problem, with supporting evidence. */
@@ -7,12 +8,6 @@ export interface Explanation {
   readonly evidence?: readonly string[] | undefined
   /** The recommended action, or what will happen automatically. */
   readonly advice: string
-}
-
-/** Truncates text to `length` characters, ending in an ellipsis if anything was cut. */
-export function truncateText(text: string, length: number): string {
-  const characters = Array.from(text)
-  return characters.length <= length ? text : `${characters.slice(0, length - 1).join('')}…`
 }
 
 const ATTEMPTS_BEFORE_ERROR = new RegExp(`^(${GAVE_UP}[^;]*); last error: (.+?)\\.?$`, 's')
@@ -71,14 +66,6 @@ export function formatAge(seconds: number): string {
   const unit = units.find((candidate) => seconds >= 2 * candidate.seconds) ?? units[3]
   const count = Math.floor(seconds / unit.seconds)
   return `${count} ${unit.name}${count === 1 ? '' : 's'}`
-}
-
-/** Formats a count. The console groups digits, but the CLI doesn't because scripts may read its output. */
-export type CountFormat = (count: number) => string
-
-/** Formats a count with its noun, such as `1 event`. */
-export function pluralize(count: number, noun: string, format: CountFormat = String): string {
-  return `${format(count)} ${noun}${count === 1 ? '' : 's'}`
 }
 
 /** Returns the prefix that marks a capped count as a lower bound. */

@@ -1,6 +1,6 @@
+import { printable } from '../../platform/escape.js'
+import { pluralize } from '../../platform/text.js'
 import type { Waiting } from '../actions/waiting.js'
-import { printable } from './escape.js'
-import { pluralize } from './text.js'
 
 /** Returns one sentence for each reason that an action's events aren't delivered yet. */
 export function describeWaiting({ paused = [], unconfigured = [], scheduled = 0 }: Waiting): string[] {

@@ -1,11 +1,11 @@
 // When a replacement construct is rolled back, the original construct's migration doesn't run. The replacement must
 // therefore lift its own pauses when it's deleted.
-import { deadlineAfter } from '../../core/model/deadline.js'
 import type { Routing } from '../../core/model/route.js'
-import { readSettingDigests } from '../../store/routing/recorded-routing.js'
+import { deadlineAfter } from '../../platform/deadline.js'
+import { readOperatorPauses, wasRequested } from '../../store/actions/pause.js'
 import { recordSettingDigests } from '../../store/routing/configure.js'
 import type { BacklogContext } from '../../store/routing/move-backlog.js'
-import { readOperatorPauses, wasRequested } from '../../store/actions/pause.js'
+import { readSettingDigests } from '../../store/routing/recorded-routing.js'
 import { changeDestinations, liftMigrationPause } from './change-destinations.js'
 import { parseReplacedTarget, requestOfPause } from './destination-pauses.js'
 

@@ -1,12 +1,13 @@
 // Reports what `replay --missed-by` omits. It never affects which events are sent (ADR 62).
 import type { DeclaredConsumer } from '../../core/model/consumer-declaration.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
+import { pluralize } from '../../platform/text.js'
 import { searchUnrecorded } from '../../store/actions/action-pages.js'
 import { readConsumerDeclaration } from '../../store/monitor/consumer-store.js'
 import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 import type { ActionFilter } from '../../store/shared/engine-port.js'
 import { formatTime } from '../format/consumer-text.js'
-import { atLeast, pluralize, quoteUnlessPlain } from '../format/text.js'
+import { atLeast, quoteUnlessPlain } from '../format/text.js'
 
 const EARLY_EVENTS_LINK = '(docs/operate/runbook.md#early-events)'
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import type { Deadline } from '../../core/model/deadline.js'
 import { SchemaError, SqlError } from '../../core/model/errors.js'
+import type { Deadline } from '../../platform/deadline.js'
 import { engines } from '../../store/engine.js'
 import { describeFiles } from '../../store/migrate/installed-schema.js'
 import { removal as mysql } from '../../store/mysql/removal.js'

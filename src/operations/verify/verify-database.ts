@@ -1,6 +1,6 @@
-import type { Clock } from '../../core/model/clock.js'
-import { deadlineAfter, earlierDeadline, type Deadline } from '../../core/model/deadline.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
+import type { Clock } from '../../platform/clock.js'
+import { deadlineAfter, earlierDeadline, type Deadline } from '../../platform/deadline.js'
 import { parseEngineName } from '../../store/shared/engine-name.js'
 import { errorLine } from '../format/error-line.js'
 import { prepareRemoval, scratchSchemaName, type RemoveScratchSchema } from './scratch-schema.js'

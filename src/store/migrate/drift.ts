@@ -1,6 +1,6 @@
 // Finds the definitions that a DBA or a schema tool has changed, and repairs those that are safe to repair.
-import { deadlineAfter, earlierDeadline } from '../../core/model/deadline.js'
 import { OutboxError } from '../../core/model/errors.js'
+import { deadlineAfter, earlierDeadline } from '../../platform/deadline.js'
 import { readExpectedDefinitions } from '../schema-files.js'
 import {
   isInboxTable,

@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/model/clock.js'
 import { relayVersion } from '../../core/model/version.js'
 import type { AttemptObserver, Telemetry } from '../../core/ports/index.js'
 import type { Destinations } from '../../destinations/kinds.js'
+import type { Clock } from '../../platform/clock.js'
 import { findRegisteredOpenTelemetry } from './api.js'
 import type { OtlpSdk } from './otlp-sdk.js'
 import { readOtlpSettings } from './otlp-settings.js'

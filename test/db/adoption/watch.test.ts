@@ -1,8 +1,8 @@
 // What the monitor, `status` and `doctor` report about an adopted table. The monitor has only its own role.
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { openDatabase } from '../../../src/db/open-database.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { createMonitor } from '../../../src/runtime/monitor.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'

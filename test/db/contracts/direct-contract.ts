@@ -3,7 +3,7 @@ import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { MAX_CONNECTIONS } from '../../../src/db/direct/pool.js'
 import { openDatabase } from '../../../src/db/open-database.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { isMissingSchema } from '../../../src/operations/format/error-line.js'
 import { changeUrl, captureSqlError, openForTest, openThroughProxy, run } from '../../support/database/direct.js'
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { usingDatabase } from '../../../src/db/open-database.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { verifyDatabase } from '../../../src/operations/verify/verify-database.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 

@@ -11,7 +11,7 @@ import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import { withSavepointCheck } from '../../../src/client/drivers/mikro-orm-savepoints.js'
 import { closeIfRollingBack, watchRollbacks } from '../../../src/client/drivers/query-timeout.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
-import { processWide } from '../../../src/core/model/process-wide.js'
+import { processWide } from '../../../src/platform/process-wide.js'
 import { startConsumerDatabase } from '../../support/database/consumer-database.js'
 import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 import {

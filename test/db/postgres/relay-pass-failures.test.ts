@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { relayRig } from '../../support/relay/relay.js'
 import { acceptAll, fault, gate, perEntry, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { generatePassword } from '../../../src/secrets/login.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { configure } from '../../../src/store/routing/configure.js'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SchemaError } from '../../../src/core/model/errors.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { relayVersion } from '../../../src/core/model/version.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { cleanupPass } from '../../../src/core/relay/cleanup-pass.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { searchAuditLog } from '../../../src/store/actions/audit-log.js'
 import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 

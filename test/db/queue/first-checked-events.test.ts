@@ -1,10 +1,10 @@
 // Shows from when the monitor checks a consumer's event type (ADR 62).
 import { beforeEach, expect, test } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { ExpectedConsumers } from '../../../src/core/model/expected-consumers.js'
 import { checkConsumers } from '../../../src/core/optional/consumer-checks.js'
 import { countMissedEvents, inspectConsumers } from '../../../src/core/optional/consumer-scan.js'
-import { systemClock, systemRandom } from '../../../src/db/shared/system-clock.js'
+import { systemClock, systemRandom } from '../../../src/platform/system-clock.js'
 import { declareConsumers } from '../../../src/operations/install/declare-consumers.js'
 import { writeConsumerDeclaration } from '../../../src/store/monitor/consumer-store.js'
 import { passTime } from '../../support/database/pass-time.js'

@@ -1,8 +1,8 @@
 // Tests how an operator looks up an event's consumers through the Data API.
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { readEventDetails } from '../../../src/store/list/event-history.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { startQueueRigWithDataApi } from '../../support/database/engine-data-api.js'

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import type { Clock } from '../../../src/core/model/clock.js'
+import type { Clock } from '../../../src/platform/clock.js'
 
 /** The start time of every run, in both the relays and the database. */
 export const EPOCH_MS = Date.UTC(2035, 0)

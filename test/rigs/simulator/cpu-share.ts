@@ -1,4 +1,4 @@
-import type { Clock } from '../../../src/core/model/clock.js'
+import type { Clock } from '../../../src/platform/clock.js'
 
 /** A Lambda function with this much memory has a whole core. */
 const FULL_CORE_MIB = 1769

@@ -1,4 +1,4 @@
-import type { Random } from '../../../src/core/model/clock.js'
+import type { Random } from '../../../src/platform/clock.js'
 import type { EntryResult, PublishResult } from '../../../src/core/model/outcome.js'
 import type { Pace, Publisher } from '../../../src/core/ports/index.js'
 import { classifyFailure, classifyReply } from '../../../src/destinations/webhook/faults.js'

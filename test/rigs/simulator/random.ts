@@ -1,4 +1,4 @@
-import type { Random } from '../../../src/core/model/clock.js'
+import type { Random } from '../../../src/platform/clock.js'
 import { createChaosRandom } from '../chaos/random.js'
 
 /** Returns an independent generator for one part of a run so that changing one part doesn't affect the others. */

@@ -1,4 +1,4 @@
-import type { Random } from '../../../src/core/model/clock.js'
+import type { Random } from '../../../src/platform/clock.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import type { SimulatedClock } from './clock.js'
 import { ONSET_MS, type EventGroup, type Scenario } from './scenario.js'

@@ -1,8 +1,8 @@
 // Applies random changes to both a database and the model of missed events.
 import { randomUUID } from 'node:crypto'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { declareConsumers } from '../../../src/operations/install/declare-consumers.js'
 import { continueErasure } from '../../../src/store/erasure/erasure.js'
 import { writeConsumerDeclaration } from '../../../src/store/monitor/consumer-store.js'

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import type { Clock } from '../../../src/core/model/clock.js'
+import type { Clock } from '../../../src/platform/clock.js'
 
 /**
  * A clock that advances only through `sleep` or `advance`. A sleep with a signal acts as a timeout and doesn't advance

@@ -1,13 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { formatSchemaLocation, fieldLines, tableLines } from '../../../src/cli/output/text.js'
-import { printable } from '../../../src/operations/format/escape.js'
-import {
-  formatAge,
-  formatRelativeTime,
-  formatTimestamp,
-  pluralize,
-  truncateText,
-} from '../../../src/operations/format/text.js'
+import { printable } from '../../../src/platform/escape.js'
+import { formatAge, formatRelativeTime, formatTimestamp } from '../../../src/operations/format/text.js'
+import { pluralize, truncateText } from '../../../src/platform/text.js'
 
 describe('terminal output', () => {
   it.each([

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { createEnvironmentLoader, type Environment } from '../../../lambdas/stored-settings.js'
 import { splitSettings } from '../../../src/config/stored-settings.js'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { TestClock } from '../../support/relay/test-clock.js'
 
 const buildRoutes = (to: string, length = 2000): string =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { checkConsumers } from '../../../src/core/optional/consumer-checks.js'
 import { inspectConsumers } from '../../../src/core/optional/consumer-scan.js'

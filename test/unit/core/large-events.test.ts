@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'

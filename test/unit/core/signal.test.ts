@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { Signal } from '../../../src/core/model/concurrency.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { Signal } from '../../../src/platform/concurrency.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 
 describe('Signal.wait', () => {
   it('does not starve timers when called in a loop with a zero or negative timeout', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { createScheduleWakeUp } from '../../../src/core/relay/wake-ups.js'
 import { EPOCH_MS, SimulatedClock } from '../../rigs/simulator/clock.js'
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { Clock } from '../../../src/core/model/clock.js'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { Clock } from '../../../src/platform/clock.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { SqlFailureKind } from '../../../src/core/model/errors.js'
 import { callWithRetries } from '../../../src/db/shared/retry.js'
 import { classifyFailure } from '../../../src/db/data-api/classify.js'

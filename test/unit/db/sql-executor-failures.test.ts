@@ -1,6 +1,6 @@
 import { RDSDataClient } from '@aws-sdk/client-rds-data'
 import { afterEach, describe, expect, test } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../../src/db/data-api/database.js'
 import {

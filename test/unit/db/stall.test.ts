@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { callWithRetries, transientFailures } from '../../../src/db/shared/retry.js'
 import { createStallLogger } from '../../../src/runtime/job.js'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { BrokerQueue } from '../../../src/destinations/kafka/broker-queue.js'
 import { classifyPartitionError, createThrottlingFault } from '../../../src/destinations/kafka/faults.js'
 import {

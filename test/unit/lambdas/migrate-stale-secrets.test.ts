@@ -7,7 +7,7 @@ import {
 import { randomUUID } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import { createTransientErrorRetrier } from '../../../lambdas/migrate/transient-errors.js'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { SecretVersions } from '../../../src/local/secrets/version-stages.js'
 import { ServiceError } from '../../../src/local/shared/service.js'
 import type { Login } from '../../../src/secrets/login.js'

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { createTransientErrorRetrier } from '../../../lambdas/migrate/transient-errors.js'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import { OutboxError, SchemaError, SqlError } from '../../../src/core/model/errors.js'
 import { TestClock } from '../../support/relay/test-clock.js'
 

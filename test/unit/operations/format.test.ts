@@ -4,8 +4,8 @@ import { decide } from '../../../src/core/model/retry-policy.js'
 import { findSlowestThroughput } from '../../../src/operations/diagnostics/throughput.js'
 import { formatDeliveryError, shortTarget } from '../../../src/operations/format/text.js'
 import { commandLine } from '../../../src/operations/format/command-line.js'
-import { printable, printableJson } from '../../../src/operations/format/escape.js'
-import { indentJson } from '../../../src/operations/format/indent-json.js'
+import { printable, printableJson } from '../../../src/platform/escape.js'
+import { indentJson } from '../../../src/platform/indent-json.js'
 
 test.each([
   `x' outbox discard --all --reason "$(echo M)" y`,

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { listenLocally } from '../../../scripts/support/ports.js'
 import { createCredentials } from '../../../src/db/direct/credentials.js'
 import { parseDatabaseUrl } from '../../../src/db/direct/url.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { runRelay, type RunRelayOptions } from '../../../src/runtime/process/index.js'
 
 const config = {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { checkSchema, readSchemaCheck, schemaVersion } from '../../../src/store/shared/check-schema.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 
 const expectation = { relayVersion: '0.10.2', installation: 'orders', schema: 'public' }

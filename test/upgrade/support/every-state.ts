@@ -1,8 +1,8 @@
 // Uses a release's own store, CLI and library to put data in every state that the release could store.
 import { randomUUID } from 'node:crypto'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { systemClock } from '../../../src/platform/system-clock.js'
 import { delivered, failed, retryAfter } from '../../support/database/queue-rig.js'
 import type { ConvergenceRig } from './convergence-rig.js'
 import type { Release } from './released.js'

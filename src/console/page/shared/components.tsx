@@ -1,7 +1,7 @@
 import type { ComponentChildren, InputHTMLAttributes, JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { statusLabel } from '../../../core/model/debezium.js'
-import { printable } from '../../../operations/format/escape.js'
+import { printable } from '../../../platform/escape.js'
 import type { EventStatus } from '../../../store/list/status.js'
 import { eventAddress } from './address.js'
 import { formatClockTime, formatShortAge, formatUtcTime } from './format.js'

@@ -1,6 +1,6 @@
 import type { Agent, AgentOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
-import { findBuiltinModule } from '../../core/model/node-process.js'
+import { findBuiltinModule } from './node-process.js'
 
 const MAX_IDLE_MS = 20_000
 /** The AWS SDK's default pool size. */

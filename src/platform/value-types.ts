@@ -28,3 +28,9 @@ export function isPlainData(value: unknown): boolean {
   const prototype = Reflect.getPrototypeOf(value)
   return Array.isArray(value) || prototype === null || Object.hasOwn(prototype, 'isPrototypeOf')
 }
+
+export type Fields = Readonly<Record<string, unknown>>
+
+/** Returns the value if it's an object, or an object without fields. */
+export const toFields = (value: unknown): Fields =>
+  typeof value === 'object' && value !== null ? (value as Fields) : {}

@@ -1,4 +1,4 @@
-import type { Clock, Random } from '../../core/model/clock.js'
+import type { Clock, Random } from './clock.js'
 
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
