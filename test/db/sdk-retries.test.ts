@@ -3,7 +3,7 @@ import { RDSData } from '@aws-sdk/client-rds-data'
 import { drizzle } from 'drizzle-orm/aws-data-api/pg'
 import { afterAll, expect, it } from 'vitest'
 import { createOutbox as createDrizzleOutbox } from '../../src/client/drivers/drizzle.js'
-import { checkMaxAttempts, withRetryDetection } from '../../src/client/drivers/sdk-retries.js'
+import { checkMaxAttempts, withRetryDetection } from '../../src/client/drivers/data-api/sdk-retries.js'
 import { PlanDatabase } from '../support/library/database.js'
 
 const server = await PlanDatabase.start()

@@ -10,7 +10,7 @@ import {
   type OutboxOptions,
   type PrunableInbox,
   type WriteOptions,
-} from '../../../src/client/drivers/exports.js'
+} from '../../../src/client/drivers/shared/exports.js'
 import type { EraseOptions } from '../../../src/client/erasure/erase-events.js'
 import type { ServedDataApi } from '../../support/database/data-api.js'
 import { testPrintedErrors } from './printed-errors-contract.js'

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import type { NewEvent } from '../../../src/client/drivers/exports.js'
+import type { NewEvent } from '../../../src/client/drivers/shared/exports.js'
 import { printError } from '../../support/telemetry/printed-error.js'
 import type { DriverDatabase, DriverUnderTest } from './driver-contract.js'
 

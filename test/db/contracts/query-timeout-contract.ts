@@ -1,6 +1,6 @@
 import { describe, expect, test, type TestContext } from 'vitest'
-import type { Inbox } from '../../../src/client/drivers/exports.js'
-import { isQueryTimeout } from '../../../src/client/drivers/query-timeout.js'
+import type { Inbox } from '../../../src/client/drivers/shared/exports.js'
+import { isQueryTimeout } from '../../../src/client/drivers/connections/query-timeout.js'
 import type { ConsumerDatabase } from '../../support/database/consumer-database.js'
 
 /** Long enough for a statement that doesn't wait for a lock, even on a busy machine. */

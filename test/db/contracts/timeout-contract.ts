@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { sqsHandler, type Inbox } from '../../../src/client/drivers/exports.js'
+import { sqsHandler, type Inbox } from '../../../src/client/drivers/shared/exports.js'
 import type { ConsumerDatabase } from '../../support/database/consumer-database.js'
 
 /**

@@ -12,7 +12,7 @@ import { Sequelize } from 'sequelize'
 import { DataSource } from 'typeorm'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import * as onKysely from '../../../src/client/drivers/kysely.js'
-import { findLibraryPool } from '../../../src/client/drivers/pools.js'
+import { findLibraryPool } from '../../../src/client/drivers/connections/pools.js'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import { createInbox } from '../../../src/client/drivers/sql.js'
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/pg.js'
-import { createTaggedDriver } from '../../../src/client/drivers/tagged.js'
+import { createTaggedDriver } from '../../../src/client/drivers/shared/tagged.js'
 
 const failWrite = (error: unknown, payload: unknown = {}) =>
   createOutbox()

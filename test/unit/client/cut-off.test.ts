@@ -1,7 +1,7 @@
 import { DummyDriver, Kysely, PostgresAdapter, PostgresIntrospector, PostgresQueryCompiler, sql } from 'kysely'
 import type { CompiledQuery, DatabaseConnection, Transaction } from 'kysely'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { inGatedTransaction } from '../../../src/client/drivers/kysely-gate.js'
+import { inGatedTransaction } from '../../../src/client/drivers/libraries/kysely-gate.js'
 import { createDriverInbox } from '../../../src/client/inbox/inbox.js'
 
 test.for(['before', 'after'])(

@@ -8,7 +8,7 @@ import {
   type EventHandler,
   type NewEvent,
   type ReceivedEvent,
-} from '../../../src/client/drivers/exports.js'
+} from '../../../src/client/drivers/shared/exports.js'
 import { printError } from '../../support/telemetry/printed-error.js'
 
 const definitions = {

@@ -6,7 +6,7 @@ import {
   sqsHandler,
   type Inbox,
   type ReceivedEvent,
-} from '../../../src/client/drivers/exports.js'
+} from '../../../src/client/drivers/shared/exports.js'
 import { CANARY_EVENT_TYPE } from '../../../src/core/relay/canary.js'
 
 const inbox = { handle: async (_, work) => ({ handled: true, value: await work({}) }) } as Inbox<object>

@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { fromAmqp, fromKafka, fromVerifiedWebhook, InvalidEventError } from '../../../src/client/drivers/exports.js'
+import {
+  fromAmqp,
+  fromKafka,
+  fromVerifiedWebhook,
+  InvalidEventError,
+} from '../../../src/client/drivers/shared/exports.js'
 import { REPLAY_ID_HEADER } from '../../../src/core/model/received-event.js'
 
 const id = '0197f3a2-5b1c-7d3e-8f00-0123456789ab'

@@ -6,7 +6,7 @@ import {
   fromSqs,
   fromVerifiedWebhook,
   type ReceivedEvent,
-} from '../../../src/client/drivers/exports.js'
+} from '../../../src/client/drivers/shared/exports.js'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
 import type { Preparation } from '../../../src/core/ports/index.js'
 import { connect as connectDebezium } from '../../../src/destinations/debezium/connect.js'

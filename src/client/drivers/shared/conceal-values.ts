@@ -1,4 +1,4 @@
-import type { SqlParameter } from '../../core/ports/index.js'
+import type { SqlParameter } from '../../../core/ports/index.js'
 
 /** The parameters that hold a JSON document with events, idempotency keys or an erasure's selector. */
 const DOCUMENT_PARAMETERS = ['events', 'keys', 'selector']

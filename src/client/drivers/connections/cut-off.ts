@@ -1,9 +1,9 @@
 // These functions stop a transaction after its handler times out. See `CutOff`. Some rely on undocumented library
 // members. If a member is missing, they abort the transaction in the database, which is equally safe but holds the
 // connection longer.
-import { OutboxError } from '../../core/model/errors.js'
-import { toFields } from '../../platform/value-types.js'
-import type { CutOffResult, EndSession } from '../inbox/attempt.js'
+import { OutboxError } from '../../../core/model/errors.js'
+import { toFields } from '../../../platform/value-types.js'
+import type { CutOffResult, EndSession } from '../../inbox/attempt.js'
 
 /**
  * Closes a pg or mysql2 connection. The server rolls back, further statements fail, and the pool drops the connection.

@@ -1,15 +1,15 @@
-import { classifyFailure, isThrottled } from '../../db/data-api/classify.js'
+import { classifyFailure, isThrottled } from '../../../db/data-api/classify.js'
 import {
   createRdsDataClient as create,
   rollBack,
   type RDSDataClient,
   type RdsDataClientOptions,
-} from '../../db/data-api/client.js'
-import { addMiddlewareOnce, OWN_CALL, type Call, type Middleware } from '../../db/data-api/middleware.js'
-import { deadlineAfter } from '../../platform/deadline.js'
-import { systemClock, systemRandom } from '../../platform/system-clock.js'
+} from '../../../db/data-api/client.js'
+import { addMiddlewareOnce, OWN_CALL, type Call, type Middleware } from '../../../db/data-api/middleware.js'
+import { deadlineAfter } from '../../../platform/deadline.js'
+import { systemClock, systemRandom } from '../../../platform/system-clock.js'
 import { CallOrder, type Turn } from './call-order.js'
-import { guardCommits } from './data-api-commit.js'
+import { guardCommits } from './commit.js'
 import { withIdleWarning } from './idle-transaction.js'
 import { ringOnCommit } from './ring-on-commit.js'
 

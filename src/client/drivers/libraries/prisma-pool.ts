@@ -1,8 +1,8 @@
 // Prisma 6 and 7 don't expose a transaction's connection, so we watch every connection in the adapter's pool instead.
 // See `query-timeout.ts`. The adapter only reveals a pool that was passed to it, or one that it hasn't created yet.
-import { processWide } from '../../platform/process-wide.js'
-import { toFields } from '../../platform/value-types.js'
-import { isQueryTimeout, warnAboutHiddenConnection, watchRollbacks } from './query-timeout.js'
+import { processWide } from '../../../platform/process-wide.js'
+import { toFields } from '../../../platform/value-types.js'
+import { isQueryTimeout, warnAboutHiddenConnection, watchRollbacks } from '../connections/query-timeout.js'
 
 /** The undocumented members of a client's `_engineConfig`, which its extensions and transactions share. */
 interface EngineConfig {

@@ -1,4 +1,4 @@
-import { ConfigurationError } from '../../core/model/errors.js'
+import { ConfigurationError } from '../../../core/model/errors.js'
 
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
 

@@ -1,8 +1,8 @@
 // MikroORM 7 hides its pg client but never reuses a connection after a failed rollback. However, some versions only log
 // a failed rollback to a savepoint and then commit the failed step. See `query-timeout.ts`.
-import { isMikroOrmOnKysely } from './cut-off.js'
-import { findEndingKeyword } from './control-statement.js'
-import { isQueryTimeout } from './query-timeout.js'
+import { findEndingKeyword } from '../connections/control-statement.js'
+import { isMikroOrmOnKysely } from '../connections/cut-off.js'
+import { isQueryTimeout } from '../connections/query-timeout.js'
 
 /** Runs `work`, and fails if the end of one of its savepoints timed out. Has no effect on other libraries. */
 export async function withSavepointCheck<Tx, Value>(tx: Tx, work: (tx: Tx) => Promise<Value>): Promise<Value> {

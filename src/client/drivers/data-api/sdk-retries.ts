@@ -1,7 +1,7 @@
 // By default, the AWS SDK resends a statement if the response is lost, so it can run twice in one transaction.
 import type * as AsyncHooks from 'node:async_hooks'
-import { ConfigurationError } from '../../core/model/errors.js'
-import { findBuiltinModule } from '../../platform/node-process.js'
+import { ConfigurationError } from '../../../core/model/errors.js'
+import { findBuiltinModule } from '../../../platform/node-process.js'
 
 /** Throws if a Data API client has retries enabled. The transaction's earlier statements might have run twice. */
 export function checkMaxAttempts(maxAttempts: number): void {

@@ -1,10 +1,10 @@
 // Keeps a service's Data API client from committing a transaction that was aborted or is missing its events.
 // Don't import the SDK here because `/drizzle` uses this file.
-import { SqlError } from '../../core/model/errors.js'
-import type { Target } from '../../db/data-api/advice.js'
-import { CommitBlocker, findSharedBlocker, forgetBlocker, shareBlocker } from '../../db/data-api/commit-blocker.js'
-import { addMiddlewareOnce, OWN_CALL, type Call, type Middleware } from '../../db/data-api/middleware.js'
-import { FAILED_WRITE } from '../../store/shared/failed-write.js'
+import { SqlError } from '../../../core/model/errors.js'
+import type { Target } from '../../../db/data-api/advice.js'
+import { CommitBlocker, findSharedBlocker, forgetBlocker, shareBlocker } from '../../../db/data-api/commit-blocker.js'
+import { addMiddlewareOnce, OWN_CALL, type Call, type Middleware } from '../../../db/data-api/middleware.js'
+import { FAILED_WRITE } from '../../../store/shared/failed-write.js'
 import { rollsBack } from './call-order.js'
 
 type Send = () => Promise<unknown>

@@ -1,9 +1,9 @@
 // The libraries that /sql supports. They're detected by their members to avoid importing them.
-import { SqlError } from '../../core/model/errors.js'
-import type { SqlParameter } from '../../core/ports/index.js'
-import type { EngineName } from '../../store/shared/engine-name.js'
-import { isMysql2Connection, isPgClient } from './connections.js'
-import { joinWithPlaceholders } from './tagged.js'
+import { SqlError } from '../../../core/model/errors.js'
+import type { SqlParameter } from '../../../core/ports/index.js'
+import type { EngineName } from '../../../store/shared/engine-name.js'
+import { isMysql2Connection, isPgClient } from '../connections/connections.js'
+import { joinWithPlaceholders } from '../shared/tagged.js'
 
 /** An open transaction from any library. Placeholders are `$1` on PostgreSQL and `?` on MySQL. */
 export interface AnyTransaction {

@@ -1,6 +1,6 @@
 // Recognizes connection pools by their members to avoid importing the libraries.
-import { toFields } from '../../platform/value-types.js'
-import { POOL_OF_UNKNOWN_SIZE, type ConnectionSource } from '../inbox/kept-connections.js'
+import { toFields } from '../../../platform/value-types.js'
+import { POOL_OF_UNKNOWN_SIZE, type ConnectionSource } from '../../inbox/kept-connections.js'
 
 /** Describes a pg, mysql2 or postgres.js pool. Returns undefined for anything else. */
 export function findDriverPool(client: unknown): ConnectionSource | undefined {

@@ -1,18 +1,18 @@
-import { ConfigurationError } from '../../core/model/errors.js'
-import type { SqlCallOptions, SqlStatement } from '../../core/ports/index.js'
-import { createRdsDataClient } from '../../db/data-api/client.js'
+import { ConfigurationError } from '../../../core/model/errors.js'
+import type { SqlCallOptions, SqlStatement } from '../../../core/ports/index.js'
+import { createRdsDataClient } from '../../../db/data-api/client.js'
 import {
   createDataApiDatabase as create,
   type DataApiDatabase,
   type DataApiDatabaseOptions,
-} from '../../db/data-api/database.js'
-import { addMissingGrant } from '../../db/data-api/missing-grant.js'
-import { checkKeepsTransaction } from '../../db/data-api/transaction-control.js'
-import { createRingAfterCommit } from '../doorbell/ring.js'
-import { checkOptionNames } from '../shared/option-names.js'
-import { encodeValues } from './data-api-values.js'
+} from '../../../db/data-api/database.js'
+import { addMissingGrant } from '../../../db/data-api/missing-grant.js'
+import { checkKeepsTransaction } from '../../../db/data-api/transaction-control.js'
+import { createRingAfterCommit } from '../../doorbell/ring.js'
+import { checkOptionNames } from '../../shared/option-names.js'
 import { withIdleWarning } from './idle-transaction.js'
 import { checkOutsideHandler } from './running-handler.js'
+import { encodeValues } from './values.js'
 
 const variables = {
   resourceArn: 'OUTBOX_CLUSTER_ARN',

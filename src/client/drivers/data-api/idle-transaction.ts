@@ -1,6 +1,6 @@
-import { addMiddlewareOnce, type Middleware } from '../../db/data-api/middleware.js'
-import { emitWarning } from '../../platform/node-process.js'
-import { systemClock } from '../../platform/system-clock.js'
+import { addMiddlewareOnce, type Middleware } from '../../../db/data-api/middleware.js'
+import { emitWarning } from '../../../platform/node-process.js'
+import { systemClock } from '../../../platform/system-clock.js'
 import { rollsBack } from './call-order.js'
 
 /** The default `timeout` of a `DataApiUser`. */

@@ -1,10 +1,10 @@
 // The server can't make a commit fail on MySQL, or in a PostgreSQL transaction that an error has aborted. In those
 // cases, the client intercepts the commit. Other statements still run because the connection might return to its pool
 // in a way that we can't see. The same interception tells a running write that its transaction has ended.
-import { toFields } from '../../platform/value-types.js'
-import type { EngineName } from '../../store/shared/engine-name.js'
-import { FAILING_SQL } from '../../store/shared/failed-write.js'
-import type { WriteProgress } from '../../store/shared/writing-port.js'
+import { toFields } from '../../../platform/value-types.js'
+import type { EngineName } from '../../../store/shared/engine-name.js'
+import { FAILING_SQL } from '../../../store/shared/failed-write.js'
+import type { WriteProgress } from '../../../store/shared/writing-port.js'
 import { isPgClient } from './connections.js'
 import { parseControl } from './control-statement.js'
 

@@ -1,5 +1,5 @@
 // Recognizes the transaction control statements that a database library sends to its driver.
-import { toFields } from '../../platform/value-types.js'
+import { toFields } from '../../../platform/value-types.js'
 
 const COMMENT = /\/\*.*?(?:\*\/|$)|(?:--|#)[^\n]*/gs
 /** `END` commits on PostgreSQL, but MySQL's `XA END` also precedes a rollback. */

@@ -1,4 +1,4 @@
-import type { SqlRow, SqlValue } from '../../core/ports/index.js'
+import type { SqlRow, SqlValue } from '../../../core/ports/index.js'
 
 type Fields = readonly { readonly name?: string }[]
 

@@ -1,8 +1,8 @@
 // Queues the transactions on a single connection. If they overlapped, they would commit or roll back each other.
-import { createSerializer } from '../../db/shared/transaction.js'
-import { findBuiltinModule } from '../../platform/node-process.js'
-import { processWide } from '../../platform/process-wide.js'
-import { toFields } from '../../platform/value-types.js'
+import { createSerializer } from '../../../db/shared/transaction.js'
+import { findBuiltinModule } from '../../../platform/node-process.js'
+import { processWide } from '../../../platform/process-wide.js'
+import { toFields } from '../../../platform/value-types.js'
 
 type Enqueue = ReturnType<typeof createSerializer>
 

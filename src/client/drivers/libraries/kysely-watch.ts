@@ -2,10 +2,10 @@
 // the queued statements. A write only gets to see its connection when its turn comes, which can be after the next
 // transaction has begun. We therefore observe Kysely's drivers, which are the only code that knows the connection.
 import { MysqlDriver, PostgresDriver, type DatabaseConnection, type Driver, type QueryExecutor } from 'kysely'
-import { processWide } from '../../platform/process-wide.js'
-import type { WriteProgress } from '../../store/shared/writing-port.js'
-import { watchKyselyConnection } from './block-until-rollback.js'
-import { noTransaction } from './no-transaction.js'
+import { processWide } from '../../../platform/process-wide.js'
+import type { WriteProgress } from '../../../store/shared/writing-port.js'
+import { watchKyselyConnection } from '../connections/block-until-rollback.js'
+import { noTransaction } from '../connections/no-transaction.js'
 
 /** Numbers every BEGIN and rollback, and keeps each connection's latest number. */
 const boundaries = processWide('kysely-boundaries', () => ({

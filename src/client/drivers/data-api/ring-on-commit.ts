@@ -1,6 +1,6 @@
-import { addMiddlewareOnce, OWN_CALL, type Middleware } from '../../db/data-api/middleware.js'
-import { writesEvents } from '../../db/data-api/writes-events.js'
-import { createRingAfterCommit } from '../doorbell/ring.js'
+import { addMiddlewareOnce, OWN_CALL, type Middleware } from '../../../db/data-api/middleware.js'
+import { writesEvents } from '../../../db/data-api/writes-events.js'
+import { createRingAfterCommit } from '../../doorbell/ring.js'
 
 /** Makes a service's Data API client invoke the relay after committing events if `OUTBOX_RING_AFTER_COMMIT` is `on`. */
 export function ringOnCommit(client: unknown): void {
