@@ -7,9 +7,10 @@ import { CfnRotationSchedule, type CfnSecret, type ISecret, Secret } from 'aws-c
 import { Construct, type IDependable } from 'constructs'
 import { PASSWORDS_REVISION } from '../../src/config/stored-settings.js'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
+import { capitalizeName } from '../../src/platform/text.js'
+import type { Variable } from '../props/environment.js'
+import { buildSecretPermissions } from '../props/permissions.js'
 import { acknowledge } from '../shared/nag.js'
-import type { Variable } from './environment.js'
-import { buildSecretPermissions } from './permissions.js'
 
 const REVISION_CHARACTERS = 8
 
@@ -129,5 +130,3 @@ export class DatabaseUsers extends Construct {
     }
   }
 }
-
-export const capitalizeName = (role: string): string => role.charAt(0).toUpperCase() + role.slice(1)

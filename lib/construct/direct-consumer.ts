@@ -9,20 +9,21 @@ import { exactEventType } from '../../src/config/expected-consumers.js'
 import { parseOrThrow } from '../../src/config/parse-or-throw.js'
 import { throwConfigError } from '../../src/config/problem.js'
 import { DEFAULT_TIMEOUT_SECONDS } from '../../src/config/service-user.js'
+import { checkNotAlias } from '../checks/consumer-checks.js'
 import type { AlarmOptions } from '../monitoring/alarm.js'
 import { createUnreadQueueAlarm } from '../monitoring/alarms.js'
+import type { OutboxLocation } from '../props/cluster.js'
+import { getEventType } from '../props/consumer-filter.js'
+import type { OutboxRelayBaseProps } from '../props/outbox-relay-props.js'
+import { cdkFunctionSchema, cdkKeySchema } from '../props/setting-props.js'
 import { findFinalNumber } from '../shared/final-state.js'
 import { buildKeyPermissions } from '../shared/key-permissions.js'
+import { getEnclosingStacks, mustDeployBefore } from '../shared/other-stacks.js'
 import { checkKnownValue, parseProps } from '../shared/unresolved-props.js'
 import { warn } from '../shared/warnings.js'
 import { announceBatchResponses } from './batch-responses.js'
-import type { OutboxLocation } from './cluster.js'
-import { checkNotAlias } from './consumer-checks.js'
-import { getEventType } from './consumer-filter.js'
 import { DataApiUser, type DataApiUserProps } from './data-api-user.js'
-import { getEnclosingStacks, mustDeployBefore } from './other-stacks.js'
 import type { OutboxConsumer, OutboxConsumerProps } from './outbox-consumer-props.js'
-import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import {
   checkHandler,
   createMapping,
@@ -32,7 +33,6 @@ import {
   processingSchema,
   type Queues,
 } from './queue-processing.js'
-import { cdkFunctionSchema, cdkKeySchema } from './setting-props.js'
 
 /** `sqsHandler` compares this variable with its inbox's name. */
 const CONSUMER_VARIABLE = 'OUTBOX_CONSUMER'

@@ -5,9 +5,9 @@ import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
 import { splitSettings, storedSettingsVariables } from '../../src/config/stored-settings.js'
+import { MAX_TOKEN_BYTES, type Variable } from '../props/environment.js'
+import { buildSecretPermissions } from '../props/permissions.js'
 import { acknowledge } from '../shared/nag.js'
-import { buildSecretPermissions } from './permissions.js'
-import { MAX_TOKEN_BYTES, type Variable } from './environment.js'
 
 /** Lambda limits the environment to 4,096 bytes of JSON. Reserve 64 bytes for NODE_OPTIONS. */
 const MAX_ENVIRONMENT_BYTES = 4096 - 64

@@ -4,11 +4,11 @@ import type { CfnFunction, Function as LambdaFunction, IFunction } from 'aws-cdk
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IConstruct } from 'constructs'
 import { cleanupSettings } from '../../src/config/settings.js'
+import { buildDatabasePermissions, transactionCalls } from '../props/permissions.js'
+import { checkStages, mustDeployBefore, findReferencedResources, getEnclosingStacks } from '../shared/other-stacks.js'
 import { atSynthesis, isCrossAccount } from '../shared/resource-policy.js'
 import { warn } from '../shared/warnings.js'
 import { RELAY_TAG } from './cross-account.js'
-import { checkStages, mustDeployBefore, findReferencedResources, getEnclosingStacks } from './other-stacks.js'
-import { buildDatabasePermissions, transactionCalls } from './permissions.js'
 
 /** The outbox that a service writes to. */
 export interface WrittenOutbox {

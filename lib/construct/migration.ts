@@ -1,7 +1,7 @@
 import { CustomResource, Duration, FileSystem, Lazy } from 'aws-cdk-lib'
 import type { Construct, IConstruct, IDependable } from 'constructs'
 import { throwConfigError, appendSchemaFlag } from '../../src/config/problem.js'
-import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from '../props/outbox-relay-props.js'
 import { getHandlerFolder, type HandlerFunction } from './handler-function.js'
 
 export interface MigrationProps {

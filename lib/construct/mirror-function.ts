@@ -1,6 +1,6 @@
 import { Aspects, Token } from 'aws-cdk-lib'
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda'
-import { capitalizeName } from './database-users.js'
+import { capitalizeName } from '../../src/platform/text.js'
 
 /** The properties that determine what a function runs and what it can access. */
 const mirroredProperties = [

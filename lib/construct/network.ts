@@ -11,10 +11,10 @@ import {
 } from 'aws-cdk-lib/aws-ec2'
 import { Construct, DependencyGroup, type IConstruct } from 'constructs'
 import { throwConfigError } from '../../src/config/problem.js'
+import type { OutboxLocation } from '../props/cluster.js'
+import type { OutboxDestination } from '../props/destination.js'
+import type { OutboxRelayBaseProps } from '../props/outbox-relay-props.js'
 import { warn } from '../shared/warnings.js'
-import type { OutboxLocation } from './cluster.js'
-import type { OutboxDestination } from './destination.js'
-import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import type { HandlerName } from './handler-function.js'
 
 const DESCRIPTION = 'The functions of an outbox'

@@ -6,7 +6,7 @@ import { LambdaInvoke } from 'aws-cdk-lib/aws-scheduler-targets'
 import type { Construct } from 'constructs'
 import type { Profile } from '../../src/config/settings.js'
 import { keepActiveEvent } from '../../src/core/model/invocation.js'
-import type { Timing } from './timing.js'
+import type { Timing } from '../props/timing.js'
 
 type ScheduledFunctions = Readonly<Record<'relay' | 'monitor' | 'cleanup', { readonly function: IFunction }>>
 

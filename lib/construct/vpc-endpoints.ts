@@ -10,10 +10,10 @@ import {
   Subnet,
 } from 'aws-cdk-lib/aws-ec2'
 import type { Construct } from 'constructs'
+import type { OutboxDestination } from '../props/destination.js'
 import { warn } from '../shared/warnings.js'
-import type { OutboxDestination } from './destination.js'
-import type { OutboxNetwork } from './network.js'
 import { HandlerFunction } from './handler-function.js'
+import type { OutboxNetwork } from './network.js'
 
 /**
  * Why the functions call each AWS service. Lambda delivers logs, metrics and traces, and KMS is never called directly.

@@ -3,8 +3,8 @@ import { type Connections, type ISecurityGroup, type IVpc, SecurityGroup, Vpc } 
 import type { Construct } from 'constructs'
 import type { StackConfig } from '../../src/config/file/schema.js'
 import { OutboxNetwork } from '../construct/network.js'
-import type { OutboxRelayBaseProps } from '../construct/outbox-relay-props.js'
 import { createEndpoints } from '../construct/vpc-endpoints.js'
+import type { OutboxRelayBaseProps } from '../props/outbox-relay-props.js'
 
 /** Imports the functions' network and the proxy. */
 export function importNetworkProps(

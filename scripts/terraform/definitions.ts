@@ -1,9 +1,9 @@
 // Generates the module's constants and destination validation rules from the definitions that the CDK uses.
 import { Duration } from 'aws-cdk-lib'
 import type { z } from 'zod'
-import { defaultPorts } from '../../lib/construct/database-server.js'
-import type { OutboxRelayBaseProps } from '../../lib/construct/outbox-relay-props.js'
-import { resolveTiming, type Timing } from '../../lib/construct/timing.js'
+import { defaultPorts } from '../../lib/props/database-server.js'
+import type { OutboxRelayBaseProps } from '../../lib/props/outbox-relay-props.js'
+import { resolveTiming, type Timing } from '../../lib/props/timing.js'
 import { destinationName, routesSchema } from '../../src/config/destinations.js'
 import { MIN_REPLAY_SECONDS } from '../../src/config/expected-consumers.js'
 import { clusterSchema } from '../../src/config/file/cluster.js'

@@ -1,6 +1,6 @@
 // Derives the module's variables from the settings of the configuration file.
 import { z } from 'zod'
-import { MIN_DEPLOYED_MISSED_AFTER_SECONDS } from '../../lib/construct/expected-consumers.js'
+import { MIN_DEPLOYED_MISSED_AFTER_SECONDS } from '../../lib/checks/expected-consumers.js'
 import { stackConfigSchema } from '../../src/config/file/schema.js'
 import { tuningNames } from '../../src/config/relay-tuning.js'
 import { relaySettings } from '../../src/config/settings.js'

@@ -11,3 +11,5 @@ export type CountFormat = (count: number) => string
 export function pluralize(count: number, noun: string, format: CountFormat = String): string {
   return `${format(count)} ${noun}${count === 1 ? '' : 's'}`
 }
+
+export const capitalizeName = (role: string): string => role.charAt(0).toUpperCase() + role.slice(1)

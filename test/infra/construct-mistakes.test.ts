@@ -198,7 +198,7 @@ describe('OutboxRelay prop validation without type checking', () => {
 
   it('accepts an OutboxDestination from another copy of the module, such as the CommonJS build', async () => {
     const copy = await vi.importActual<{ OutboxDestination: typeof OutboxDestination }>(
-      '../../lib/construct/destination.js?copy',
+      '../../lib/props/destination.js?copy',
     )
     const stack = otherStack()
     const orders = copy.OutboxDestination.queue(new Queue(stack, 'Orders'), { format: 'raw' })

@@ -6,7 +6,7 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
-import { buildDatabasePermissions } from '../../lib/construct/permissions.js'
+import { buildDatabasePermissions } from '../../lib/props/permissions.js'
 import { OutboxDestination, OutboxRelay } from '../../lib/index.js'
 import { otherStack, policyStatements, buildOutboxProps, resource, userSecretArn, getWarningIds } from './synthesis.js'
 

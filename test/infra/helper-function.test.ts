@@ -12,7 +12,7 @@ import { Template } from 'aws-cdk-lib/assertions'
 import { CfnFunction, type Function as LambdaFunction, LayerVersion } from 'aws-cdk-lib/aws-lambda'
 import { Construct } from 'constructs'
 import { expect, test, vi } from 'vitest'
-import { resolveTiming } from '../../lib/construct/timing.js'
+import { resolveTiming } from '../../lib/props/timing.js'
 import { OutboxRelay } from '../../lib/index.js'
 import {
   getFunctionEnvironment,

@@ -1,4 +1,7 @@
 import { Duration } from 'aws-cdk-lib'
+import { throwConfigError, show } from '../../src/config/problem.js'
+import { relayTimeoutSeconds, type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
+import type { Profile } from '../../src/config/settings.js'
 import {
   defaultBacklogAgeSeconds,
   defaultTickMinutes,
@@ -7,13 +10,10 @@ import {
   MAX_ROTATION_DAYS,
   stackSettings,
 } from '../../src/config/stack-settings.js'
-import { throwConfigError, show } from '../../src/config/problem.js'
-import { relayTimeoutSeconds, type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
-import type { Profile } from '../../src/config/settings.js'
 import type { Destination, Destinations } from '../../src/destinations/kinds.js'
 import { checkKnownValue } from '../shared/unresolved-props.js'
-import { checkNotOnDemand } from './checks.js'
 import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
+import { checkNotOnDemand } from './prop-checks.js'
 import { isOn } from './setting-props.js'
 
 /** The resolved intervals and timeouts for an installation. */

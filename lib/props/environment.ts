@@ -1,4 +1,6 @@
 import { Aws, Token } from 'aws-cdk-lib'
+import { toEnvironment } from '../../src/config/parse.js'
+import { throwConfigError } from '../../src/config/problem.js'
 import {
   directSettings,
   type Settings,
@@ -7,8 +9,6 @@ import {
   migrateSettings,
   relaySettings,
 } from '../../src/config/settings.js'
-import { toEnvironment } from '../../src/config/parse.js'
-import { throwConfigError } from '../../src/config/problem.js'
 import { type Destination, type Destinations, getDestinationKind } from '../../src/destinations/kinds.js'
 import { isDummy } from '../shared/lookups.js'
 

@@ -2,11 +2,11 @@ import { Aws, Stack, Token, TokenComparison } from 'aws-cdk-lib'
 import type { Construct, IConstruct } from 'constructs'
 import { throwConfigError } from '../../src/config/problem.js'
 import type { Route } from '../../src/core/model/route.js'
-import type { OutboxLocation } from './cluster.js'
-import type { OutboxDestination } from './destination.js'
-import { deriveInstallationName } from './installation.js'
-import { findReferencedResources } from './other-stacks.js'
+import type { OutboxLocation } from '../props/cluster.js'
+import type { OutboxDestination } from '../props/destination.js'
+import { findReferencedResources } from '../shared/other-stacks.js'
 import { warn } from '../shared/warnings.js'
+import { deriveInstallationName } from './installation.js'
 
 /** The properties of an outbox that are checked against the app's other constructs. */
 export interface Neighbor {

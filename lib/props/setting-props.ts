@@ -6,7 +6,7 @@ import { type ITopic, Topic } from 'aws-cdk-lib/aws-sns'
 import type { Construct } from 'constructs'
 import { z } from 'zod'
 import type { StackSetting, StackSettings } from '../../src/config/stack-settings.js'
-import { capitalizeName } from './database-users.js'
+import { capitalizeName } from '../../src/platform/text.js'
 
 /** Recognizes a CDK object by a member. `instanceof` would fail if several copies of the CDK are installed. */
 export function withMember(member: string, message: string): z.ZodType {

@@ -6,9 +6,9 @@ import { throwConfigError, describeRequirement } from '../../src/config/problem.
 import { routing } from '../../src/config/routing.js'
 import type { Profile } from '../../src/config/settings.js'
 import type { Route } from '../../src/core/model/route.js'
-import type { OutboxDestination } from './destination.js'
 import { isLookupPending } from '../shared/lookups.js'
 import { checkKnownName } from '../shared/unresolved-props.js'
+import type { OutboxDestination } from './destination.js'
 
 /** @throws ConfigurationError if the name has invalid characters or is too long. */
 export function checkDestinationName(name: string): void {

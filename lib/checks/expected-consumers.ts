@@ -11,12 +11,12 @@ import { throwConfigError } from '../../src/config/problem.js'
 import { stackSettings } from '../../src/config/stack-settings.js'
 import type { ExpectedConsumers } from '../../src/core/model/expected-consumers.js'
 import { CANARY_EVENT_TYPE } from '../../src/core/relay/canary.js'
+import type { OutboxAlarmProps, OutboxRelayBaseProps } from '../props/outbox-relay-props.js'
 import { isKnownString } from '../shared/known-string.js'
 import { isLookupPending } from '../shared/lookups.js'
 import { refuse, warn } from '../shared/warnings.js'
 import { type Consumer, findInbox, listConsumers } from './app-consumers.js'
 import type { Neighbor } from './neighbors.js'
-import type { OutboxAlarmProps, OutboxRelayBaseProps } from './outbox-relay-props.js'
 import { buildRouteTable, findPossibleRoute, listAcceptedTargets, mightReach, type RouteTable } from './route-table.js'
 
 /** A consumer and its declaration must change within `missedAfter` of each other, so it has to outlast a deployment. */

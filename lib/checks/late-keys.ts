@@ -4,10 +4,10 @@ import { Annotations } from 'aws-cdk-lib'
 import type { IRole } from 'aws-cdk-lib/aws-iam'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
+import type { OutboxDestination } from '../props/destination.js'
 import { type FinalKey, findFinalKey, canUseKey } from '../shared/final-keys.js'
 import { afterAspects } from '../shared/final-state.js'
 import { findTokenResource } from '../shared/token-resource.js'
-import type { OutboxDestination } from './destination.js'
 
 /** One of the outbox's functions. */
 interface Sender {

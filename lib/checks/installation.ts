@@ -3,7 +3,7 @@ import type { Construct } from 'constructs'
 import { maxInstallationCharacters } from '../../src/config/file/engine.js'
 import { throwConfigError } from '../../src/config/problem.js'
 import { MAX_INSTALLATION_CHARACTERS } from '../../src/core/model/database-user.js'
-import type { OutboxLocation } from './cluster.js'
+import type { OutboxLocation } from '../props/cluster.js'
 import { warn } from '../shared/warnings.js'
 
 /** The length of the hash suffix that keeps truncated installation names unique. */

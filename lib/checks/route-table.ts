@@ -1,10 +1,10 @@
 // Works out where an outbox might send an event type, using only what's known at synthesis.
 import { Stack, Token } from 'aws-cdk-lib'
 import { coversPattern, listRouteDestinations, type Route } from '../../src/core/model/route.js'
+import type { OutboxDestination } from '../props/destination.js'
 import { isKnownString } from '../shared/known-string.js'
 import { identifyResource, isOpaque, mightCoincide } from '../shared/resource-identity.js'
 import type { Consumer } from './app-consumers.js'
-import type { OutboxDestination } from './destination.js'
 import { hasOutboxFromOtherCopy, listOutboxes, type Neighbor } from './neighbors.js'
 
 interface Target {

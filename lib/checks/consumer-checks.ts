@@ -6,12 +6,12 @@ import type { ITopic } from 'aws-cdk-lib/aws-sns'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import { Construct } from 'constructs'
 import { throwConfigError } from '../../src/config/problem.js'
-import { isLookupPending } from '../shared/lookups.js'
+import type { RetryProps } from '../props/consumer-attempts.js'
+import type { EventFilter } from '../props/consumer-filter.js'
 import { findFinalNumber, getFinalProperty } from '../shared/final-state.js'
 import { isKnownString } from '../shared/known-string.js'
+import { isLookupPending } from '../shared/lookups.js'
 import { warn } from '../shared/warnings.js'
-import type { RetryProps } from './consumer-attempts.js'
-import type { EventFilter } from './consumer-filter.js'
 
 const MAX_FILTER_VALUES = 150
 /** The default quota and hard limit for the length of an EventBridge rule's event pattern. */

@@ -4,6 +4,7 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IDependable } from 'constructs'
 import { throwConfigError } from '../../src/config/problem.js'
 import { getFinalProperty } from '../shared/final-state.js'
+import { isLookupPending } from '../shared/lookups.js'
 import { checkDataApiSupport, directAdvice } from './data-api-support.js'
 import {
   type DatabaseServer,
@@ -12,7 +13,6 @@ import {
   type RdsDatabase,
   resolveDatabaseServer,
 } from './database-server.js'
-import { isLookupPending } from '../shared/lookups.js'
 import type { OutboxCluster, OutboxRelayBaseProps, OutboxServer } from './outbox-relay-props.js'
 import { checkClusterProps, checkSecret } from './props-schema.js'
 
