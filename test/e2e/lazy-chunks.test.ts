@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { build } from '../../scripts/build.mjs'
 import { startLocalStack } from '../../src/local/stack.js'
@@ -49,11 +51,16 @@ it('functions that use only the Data API and SQS load no drivers, other clients 
   })
   onTestFinished(() => stack.stop())
 
+  // The first migration connects directly, which saves the emulator's time. Later ones use the Data API.
+  expect((await stack.state()).calls['rds-data.BeginTransaction']).toBeUndefined()
+  writeFileSync(logFile, '')
+
   await outboxClients(stack.description).insert('OrderCreated', '{}')
-  for (const handler of ['relay', 'monitor', 'cleanup'] as const) {
+  for (const handler of ['migrate', 'relay', 'monitor', 'cleanup'] as const) {
     expect((await stack.invoke(handler)).error).toBeNull()
   }
   expect((await stack.state()).calls['sqs.SendMessageBatch']).toBeGreaterThan(0)
+  expect((await stack.state()).calls['rds-data.BeginTransaction']).toBeGreaterThan(0)
 
   const { packages } = await build()
   const files = readFileSync(logFile, 'utf8')
@@ -65,4 +72,13 @@ it('functions that use only the Data API and SQS load no drivers, other clients 
   expect(loadedPackages).toEqual(expect.arrayContaining(['@aws-sdk/client-rds-data', '@aws-sdk/client-sqs']))
   expect(unusedPackages.filter((name) => loadedPackages.includes(name))).toEqual([])
   expect(unusedPackages.filter((name) => !Object.values(packages).flat().includes(name))).toEqual([])
+})
+
+it("importing the /run entry point doesn't load Node.js's fetch client", async () => {
+  const script = "await import('aurora-outbox-relay/run'); console.log(process.moduleLoadList.join('\\n'))"
+
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script])
+
+  expect(stdout).toContain('NativeModule stream')
+  expect(stdout).not.toContain('undici')
 })

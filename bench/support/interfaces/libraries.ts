@@ -27,7 +27,7 @@ interface Connection {
 /** One library, with and without this package. */
 interface Subject {
   readonly plain: Connection
-  load(build: string): Promise<{ readonly entryPoint: typeof EntryPoint; readonly connection: Connection }>
+  readonly load: (build: string) => Promise<{ readonly entryPoint: typeof EntryPoint; readonly connection: Connection }>
 }
 
 interface Workload {

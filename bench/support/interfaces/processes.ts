@@ -1,7 +1,6 @@
 // Times whole processes: the CLI, imports and the start of the local stack.
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import path from 'node:path'
 import { promisify } from 'node:util'
 import { engineTitles } from '../outboxes.js'
 import type { SuiteContext } from '../suite.js'
@@ -79,8 +78,8 @@ export async function compareStartUps(comparisons: Comparisons): Promise<void> {
       args: importing('@aws-sdk/client-rds-data'),
     },
     {
-      measure: "importing the relay's handler",
-      ours: (build: string) => [path.join(build, 'dist/lambdas/relay/index.mjs')],
+      measure: 'importing /run',
+      ours: (build: string) => importing(resolveEntryPoint(build, 'run')),
       name: 'two SDK clients',
       args: importing('@aws-sdk/client-rds-data', '@aws-sdk/client-sqs'),
     },

@@ -19,7 +19,7 @@ export interface Stack {
   readonly description: LocalStackDescription
   /** The variables that point a client at this stack. */
   readonly environment: Readonly<Record<string, string>>
-  query(sql: string): Promise<readonly Record<string, string>[]>
+  readonly query: (sql: string) => Promise<readonly Record<string, string>[]>
   /** Returns a function that reports how many CPU milliseconds the database's sessions have used since this call. */
   watchSessions(): () => number
 }
