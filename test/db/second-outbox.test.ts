@@ -28,11 +28,11 @@ async function createDatabase() {
     name,
     admin,
     schemas,
-    migrate(schema: string, ...flags: string[]) {
+    migrate: (schema: string, ...flags: string[]) => {
       schemas.add(schema)
       return runOnDatabase(url, ['migrate', '--schema', schema, ...flags])
     },
-    async hasSchema(schema: string): Promise<boolean> {
+    hasSchema: async (schema: string): Promise<boolean> => {
       return (
         (await admin.query('SELECT 1 FROM information_schema.schemata WHERE schema_name = $1', [schema])).length > 0
       )

@@ -34,7 +34,9 @@ const refusal = { name: 'ConfigurationError', setting: 'schema' }
 async function createUser(privilege = 'outbox_writer'): Promise<string> {
   const user = `shop_${randomUUID().slice(0, 8)}`
   await api.query(`CREATE USER ${user} IDENTIFIED BY 'any'`)
-  onTestFinished(async () => void (await api.query(`DROP USER ${user}`)))
+  onTestFinished(async () => {
+    await api.query(`DROP USER ${user}`)
+  })
 
   for (const grant of [privilege, ...[production, billing, staging].map((name) => `ALL ON ${name}.*`)]) {
     await api.query(`GRANT ${grant} TO ${user}`)
@@ -73,7 +75,7 @@ describe("a default writer refuses another database's outbox if its database has
     const writing = createOutbox().write(connection, Array<typeof event>(count).fill(event))
 
     await expect(writing).rejects.toMatchObject(refusal)
-    await expect(connection.commit()).rejects.toThrow()
+    await expect(connection.commit()).rejects.toThrow(/write|commit/i)
     expect(await countStored(event)).toBe(0)
   })
 
