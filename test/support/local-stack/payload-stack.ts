@@ -46,8 +46,6 @@ export interface Relayed {
   readonly oversizeClaims: number
 }
 
-const RELAY_TIMEOUT_MS = 90_000
-
 export async function startPayloadStack(): Promise<PayloadStack> {
   const stack = await startLocalStack({ port: 0, relays: 0, config: { relay: longTimeouts } })
   const { endpoint, queues, databaseUrl } = stack.description
@@ -92,7 +90,7 @@ export async function startPayloadStack(): Promise<PayloadStack> {
         oversizeClaims += logs.filter((line) => line.includes('claim-oversize')).length
         const { rows } = await db.query('SELECT FROM outbox.queue WHERE failed_at IS NULL LIMIT 1')
         return rows.length === 0
-      }, RELAY_TIMEOUT_MS)
+      })
       return { errors, oversizeClaims }
     },
     take,
