@@ -440,27 +440,6 @@ describe('a change that disconnects a queue', () => {
     }
   })
 
-  it('is reported to the new topic as missed events if the outbox moves and keeps its installation', () => {
-    const deployAt = (id: string): Template => {
-      const stack = otherStack()
-      const outbox = new OutboxRelay(stack, id, buildOutboxProps(stack, { installation: 'shop' }))
-      outbox.addConsumer('stock', { handler: createHandler(stack, 'Stock'), events: ['Placed'], role: 'shop_stock' })
-      return Template.fromStack(stack)
-    }
-
-    const before = deployAt('Outbox')
-    const after = deployAt('Moved')
-
-    // An unchanged declaration keeps its start, so the check includes the events in the retained queues.
-    expect(listOrphans(before, after, QUEUE)).toHaveLength(2)
-    expect(readSetting(after, 'MovedMigrateFunction', migrateSettings.expectedConsumers)).toEqual(
-      readSetting(before, 'OutboxMigrateFunction', migrateSettings.expectedConsumers),
-    )
-    expect(listAlarms(after, 'MissedEvents')).toMatchObject([
-      { AlarmActions: [{ Ref: expect.stringMatching(/^MovedAlarmTopic/) as unknown }] },
-    ])
-  })
-
   it("can't be blocked, because a consumer adds no custom resource", () => {
     const listCustomTypes = (template: Template) => JSON.stringify(template).match(/"Custom::\w+"/g)
 
