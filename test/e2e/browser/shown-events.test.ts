@@ -96,6 +96,8 @@ describe('an action changes only the events that were shown', () => {
 
     await open('#/')
     await expectVisible(`${count} failed event`)
+    // Prevent a refresh from adding the next event to the card.
+    await page.route('**/api/now', (route) => route.abort())
     const later = await writeSettled(1, invalid)
     await findCard('InvalidMessageContents').getByRole('button', { name: 'Discard' }).click()
     await confirm(count === 1 ? undefined : count)
@@ -200,14 +202,14 @@ describe("an action's result", () => {
   const isAction = (sql: string) => /\.(act|replay)\(/.test(sql)
 
   /** Each function loses the response to every action after it takes effect. */
-  const losses: Readonly<Record<string, () => Promise<unknown>>> = {
-    'the database': async () => {
+  const losses: Readonly<Record<string, () => unknown>> = {
+    'the database': () => {
       intercept = async (sql, execute) => {
         const result = await execute()
         return isAction(sql) ? Promise.reject(lostResponse()) : result
       }
     },
-    'the database, which then stops responding': async () => {
+    'the database, which then stops responding': () => {
       intercept = async (sql, execute) => {
         const result = await execute()
         if (!isAction(sql)) {
@@ -415,8 +417,9 @@ describe('the overview', () => {
     await open('#/')
     await click(`Resume ${LONG_NAME}`)
 
-    const button = page.getByRole('dialog').getByRole('button', { name: 'Resume' })
-    expect(await button.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0)
+    await page.getByRole('dialog').waitFor()
+    const button = "document.querySelector('dialog [type=submit]')"
+    expect(await page.evaluate(`${button}.scrollWidth - ${button}.clientWidth`)).toBe(0)
   })
 })
 
@@ -476,7 +479,7 @@ describe('a list', () => {
 
     await page.getByRole('link', { name: 'Failed', exact: true }).click()
 
-    await page.waitForURL(/#\/events\?type=OrderPlaced&status=failed$/)
+    await expect.poll(() => new URL(page.url()).hash).toBe('#/events?type=OrderPlaced&status=failed')
   })
 
   test.each([
