@@ -9,7 +9,8 @@ import { type Deadline, deadlineAfter, earlierDeadline } from '../../platform/de
  */
 export interface CommonDatabaseOptions {
   /**
-   * The timeout in milliseconds, including retries, for calls that don't specify a deadline.
+   * The timeout in milliseconds, including retries, for calls that don't specify a deadline. It applies to each call
+   * separately, so it doesn't limit a whole transaction.
    *
    * @default 60000
    */
