@@ -1,4 +1,4 @@
-// Helpers for the tests that the guide doesn't show.
+// Helpers for the tests.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startLocalStack, type LocalStack, type LocalStackOptions } from 'aurora-outbox-relay/local'
 import { DataSource } from 'typeorm'
@@ -6,7 +6,7 @@ import { Order, Stock } from './entities'
 
 export const INITIAL_STOCK = 100
 
-/** A local stack with the guide's tables, and a connection as its owner. */
+/** A local stack with the shop's tables, and a connection as its owner. */
 export interface Shop {
   readonly stack: LocalStack
   readonly owner: DataSource
