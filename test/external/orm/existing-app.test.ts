@@ -17,10 +17,11 @@ import { runExample } from '../../support/manual/run-example.js'
 import { PrismaClient } from './generated/shop/client.js'
 
 const GUIDE = fileURLToPath(new URL('../../../docs/guide/existing-app.md', import.meta.url))
-const [grants = ''] = blocksBelow(GUIDE, '## Add a migration', 'sql')
-const [writerCode = ''] = blocksBelow(GUIDE, '## Write events', 'ts')
-const [consumerCode = ''] = blocksBelow(GUIDE, '## Consume events', 'ts')
-const [mockTest = ''] = blocksBelow(GUIDE, '## Test with a mocked client', 'ts')
+const TESTING_GUIDE = fileURLToPath(new URL('../../../docs/guide/test-your-service.md', import.meta.url))
+const [writerGrants = ''] = blocksBelow(GUIDE, '## Create roles in your migrations', 'sql')
+const [inboxGrants = ''] = blocksBelow(GUIDE, '## Add the inbox', 'sql')
+const [writerCode = '', consumerCode = ''] = blocksBelow(GUIDE, '## Write and consume events', 'ts')
+const [, mockTest = ''] = blocksBelow(TESTING_GUIDE, '## Unit tests without a database', 'ts')
 
 const APP_TABLES = `
   CREATE TABLE orders (id integer PRIMARY KEY, sku text NOT NULL);
@@ -34,7 +35,7 @@ const APP_TABLES = `
 async function applyMigration(database: FreshDatabase): Promise<void> {
   const master = await database.connect('master')
   await master.query(APP_TABLES)
-  await master.query(inboxSql({ schema: 'outbox' }) + grants)
+  await master.query(writerGrants + inboxSql({ schema: 'outbox' }) + inboxGrants)
 }
 
 async function installOutbox(database: FreshDatabase): Promise<void> {
