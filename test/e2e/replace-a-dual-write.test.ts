@@ -1,4 +1,4 @@
-// Runs the code blocks of "Replace a dual write", and of the pages that build on its service.
+// Runs the code blocks of replace-a-publish-call.md for a queue, and of the pages that build on its service.
 import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -9,17 +9,17 @@ import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
 import { createProject, runProjectTests } from '../support/manual/reader-project.js'
-import { createShopStack } from '../support/manual/shop-stack.js'
+import { buildAppModule, createShopStack } from '../support/manual/shop-stack.js'
 
 const sections = readSections()
 const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!)
 const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-publish-call.md#${heading}`)
-const [sendMessage = ''] = getGuideBlocks('Replace a `sendMessage` call')
-const [client = ''] = getGuideBlocks("2. Disable the SDK's retries")
-const [queueService = ''] = getGuideBlocks('3. Write the event in your transaction')
-const [grants = ''] = getGuideBlocks('4. Grant access to the outbox')
-const [, queueTest = ''] = getGuideBlocks('5. Test the service')
-const [queueStack = ''] = getGuideBlocks('6. Deploy')
+const [sendMessage = ''] = getGuideBlocks('Replace a `sendMessage`, `publish` or `putEvents` call')
+const [client = ''] = getGuideBlocks("1. Disable the SDK's retries")
+const [queueService = ''] = getGuideBlocks('2. Write the event in your transaction')
+const [grants = ''] = getGuideBlocks('3. Grant access to the outbox')
+const queueStack = getGuideBlocks('4. Add the outbox to your stack').join('')
+const queueTest = getCodeBlocks('guide/test-your-service.md#In JavaScript or TypeScript').join('')
 const [consumer = ''] = getCodeBlocks('start/consume-events.md#Write the handler')
 const [drizzleWrite = ''] = getCodeBlocks('guide/database-libraries.md#With Drizzle')
 const [tracedWrite = ''] = getCodeBlocks('guide/tracing.md#Continue an X-Ray trace')
@@ -27,11 +27,18 @@ const [devScript = ''] = getCodeBlocks('reference/local-stack.md#Run your consum
 
 const run = promisify(execFile)
 const folder = createSuiteFolder()
+const appModule = buildAppModule(createShopStack(folder, queueStack))
 
 /** Runs tests that connect as a service's user with the manual's grant, and returns the report. */
 function runAsService(tests: string, files: Record<string, string>): Promise<string> {
   expect(tests).toContain('stack.createUser')
-  return runProjectTests(folder, { 'database.js': client, 'grants.sql': grants, 'orders.test.js': tests, ...files })
+  return runProjectTests(folder, {
+    'app.js': appModule,
+    'database.js': client,
+    'grants.sql': grants,
+    'orders.test.js': tests,
+    ...files,
+  })
 }
 
 test("the sendMessage guide's stack reuses the queue in raw format and adds a message age alarm without warnings", () => {
@@ -79,11 +86,7 @@ test("the sendMessage guide's service sends the same body through the outbox wit
 
 test("the sendMessage guide's service stores an order only with its event, and an inbox handles the event once", async () => {
   const moreTests = `
-    const query = async (sql) => {
-      const session = new pg.Client(stack.environment.DATABASE_URL)
-      await session.connect()
-      return (await session.query(sql).finally(() => session.end())).rows
-    }
+    const query = async (sql) => (await owner.query(sql)).rows
     const count = async (id) => (await query(\`SELECT
       (SELECT count(*) FROM orders WHERE id = \${id})::int AS orders,
       (SELECT count(*) FROM outbox.events WHERE aggregate_id = 'order-\${id}')::int AS events\`))[0]

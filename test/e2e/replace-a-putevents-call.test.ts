@@ -5,34 +5,61 @@ import { describe, expect, test } from 'vitest'
 import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
 import { runProjectTests } from '../support/manual/reader-project.js'
-import { createShopStack } from '../support/manual/shop-stack.js'
+import { buildAppModule, createShopStack } from '../support/manual/shop-stack.js'
 import { readSections } from '../support/procedures/manual.js'
 
 const sections = readSections()
 const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!)
 const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-publish-call.md#${heading}`)
-const [putEvents = ''] = getGuideBlocks('Replace a `putEvents` call')
-const [db = '', service = ''] = getGuideBlocks('2. Write the events in your transaction')
+const [client = ''] = getGuideBlocks("1. Disable the SDK's retries")
+const [queueService = ''] = getGuideBlocks('2. Write the event in your transaction')
 const [grants = ''] = getGuideBlocks('3. Grant access to the outbox')
-const [, rulesTest = ''] = getGuideBlocks('4. Test the service and its rules')
-const [outboxStack = ''] = getGuideBlocks('5. Deploy')
-const [consumer = '', printInbox = '', inboxGrants = '', handlerTest = ''] =
-  getGuideBlocks('A rule that invokes Lambda')
+const [, connectService = ''] = getGuideBlocks('4. Add the outbox to your stack')
+const [putEvents = '', writeEvents = '', outboxStack = ''] = getGuideBlocks('Replace a `putEvents` call')
+const [consumer = ''] = getGuideBlocks('A rule that invokes Lambda')
 const [failureStack = ''] = getGuideBlocks('Add a failure destination')
+const [testSetup = ''] = getCodeBlocks('guide/test-your-service.md#In JavaScript or TypeScript')
+const [rulesTest = ''] = getCodeBlocks('guide/test-your-service.md#Test your EventBridge rules')
+const [createInbox = '', inboxGrants = ''] = getCodeBlocks('guide/plain-sql.md#Create the inbox')
 
 const folder = createSuiteFolder()
+const stack = createShopStack(folder, outboxStack + connectService + failureStack)
+
+const HANDLER_TEST = `
+  test('the handler skips only duplicates', async () => {
+    await owner.query('CREATE TABLE shipments (order_id integer); GRANT INSERT ON shipments TO shop_orders')
+    await owner.query(readFileSync('inbox.sql', 'utf8'))
+    await owner.query(readFileSync('inbox-grants.sql', 'utf8'))
+    const { handler } = await import('./shipping.js')
+    const shipping = await addRule('shipping', { 'detail-type': ['Order Placed'] })
+
+    await placeOrder({ id: 43, sku: 'pen' })
+    await stack.invoke('relay')
+    const [event] = await shipping()
+    const readShipments = async () => (await owner.query('SELECT order_id FROM shipments')).rows
+
+    await handler(event)
+    await handler(event)
+    assert.deepEqual(await readShipments(), [{ order_id: 43 }])
+
+    // A different event with the same payload isn't a duplicate.
+    await handler({ ...event, resources: [crypto.randomUUID()] })
+    assert.equal((await readShipments()).length, 2)
+  })
+`
 
 const CLI = `"${process.execPath}" dist/esm/bin/outbox.js`
-const printCommand = printInbox.replace('npx --no-install aurora-outbox-relay', CLI).replace('> inbox.sql', '')
+const printCommand = `${createInbox.trim().replace('npx --no-install aurora-outbox-relay', CLI)} --print`
 const guideFiles = {
-  'db.js': db,
-  'orders.js': service,
+  'app.js': buildAppModule(stack),
+  'database.js': client,
+  'orders.js': replaceOnce(queueService, /await outbox\.write\([^]*?\]\)/, writeEvents),
   'grants.sql': grants,
   'shipping.js': consumer,
   'inbox.sql': execSync(printCommand, { encoding: 'utf8' }),
-  'inbox-grants.sql': inboxGrants,
+  'inbox-grants.sql': inboxGrants.replaceAll('my_consumer', 'shop_orders'),
   // Without the local stack's own inbox, the handler depends on the guide's migration.
-  'orders.test.js': replaceOnce(rulesTest, 'relays: 0', "relays: 0, inbox: 'off'") + handlerTest,
+  'orders.test.js': replaceOnce(testSetup, 'relays: 0', "relays: 0, inbox: 'off'") + rulesTest + HANDLER_TEST,
 }
 
 /** Throws if the guide no longer has the text, so that a variant can't silently test the original. */
@@ -54,7 +81,7 @@ test("the guide's service sends the same events as before, and its handler appli
       const receive = await addRule('all', { source: [{ prefix: 'shop.' }] })
       const summarize = (events) => events.map((event) => [event.source, event['detail-type'], event.detail]).sort()
       const order = { id: 44, sku: 'Bücher "A" 📚' }
-      ${putEvents}
+      ${putEvents.replaceAll("EventBusName: 'shop'", "EventBusName: 'bus'")}
       const old = await receive()
       await placeOrder(order)
 
@@ -106,7 +133,7 @@ test("the guide's service sends the same events as before, and its handler appli
 describe("the guide's tests pass", () => {
   test('with the cloudevents format', async () => {
     const tests = replaceOnce(
-      replaceOnce(guideFiles['orders.test.js'], "format: 'raw',", ''),
+      guideFiles['orders.test.js'],
       'resources: [crypto.randomUUID()]',
       'detail: { ...event.detail, id: crypto.randomUUID() }',
     )
@@ -114,6 +141,7 @@ describe("the guide's tests pass", () => {
 
     const report = await runProjectTests(folder, {
       ...guideFiles,
+      'app.js': buildAppModule(createShopStack(folder, replaceOnce(outboxStack, "format: 'raw',", ''))),
       // The first test's patterns and assertions describe raw events.
       'orders.test.js': replaceOnce(tests, "test('each rule", "test.skip('each rule"),
       'shipping.js': replaceOnce(detailConsumer, 'event.detail.id', 'event.detail.data.id'),
@@ -122,23 +150,7 @@ describe("the guide's tests pass", () => {
     expect(report).toMatch(/^# pass 1\n# fail 0$/m)
   })
 
-  test('with Drizzle on a direct connection', async () => {
-    const directDb = replaceOnce(db, 'drizzle-orm/aws-data-api/pg', 'drizzle-orm/node-postgres')
-    const closePool = "await (await import('./db.js')).db.$client.end()\nawait stack.stop()"
-
-    const report = await runProjectTests(folder, {
-      ...guideFiles,
-      'db.js': replaceOnce(directDb, /drizzle\(\{[^]*/, 'drizzle(process.env.DATABASE_URL)'),
-      'orders.test.js': replaceOnce(guideFiles['orders.test.js'], 'await stack.stop()', closePool),
-    })
-
-    expect(report).toMatch(/^# pass 2\n# fail 0$/m)
-  })
-
   test("with a subclass of the service's own Data API client", async () => {
-    const [client = ''] = getCodeBlocks("guide/replace-a-publish-call.md#2. Disable the SDK's retries")
-    const [ownService = ''] = getCodeBlocks('guide/replace-a-publish-call.md#3. Write the event in your transaction')
-    const [events] = /\[\n.*'Order Placed'[^]*?\]\)/.exec(service)!
     const subclass = `
       import { RDSDataClient } from '@aws-sdk/client-rds-data'
       class ShopClient extends RDSDataClient {}
@@ -147,10 +159,9 @@ describe("the guide's tests pass", () => {
     `
 
     const report = await runProjectTests(folder, {
+      ...guideFiles,
       'database.js': replaceOnce(client, /export const client[^]*/, subclass),
-      'orders.js': replaceOnce(ownService, /\[\n.*'OrderPlaced'[^]*?\]\)/, events),
-      'grants.sql': grants,
-      'orders.test.js': rulesTest,
+      'orders.test.js': testSetup + rulesTest,
     })
 
     expect(report).toMatch(/^# pass 1\n# fail 0$/m)
@@ -158,7 +169,6 @@ describe("the guide's tests pass", () => {
 })
 
 describe("the guide's stack", () => {
-  const stack = createShopStack(folder, outboxStack + failureStack)
   const template = Template.fromStack(stack)
 
   test('reuses the bus and configures both event sources without warnings', () => {

@@ -37,7 +37,7 @@ export function createShopStack(parent: string, example: string): Stack {
       enableDataApi: true,
     }),
     queue: new Queue(stack, 'ShippingQueue'),
-    deadLetters: new Queue(stack, 'DeadLetters'),
+    deadLetterQueue: new Queue(stack, 'DeadLetters'),
     bus: new EventBus(stack, 'Bus'),
     ordersSecret: new Secret(stack, 'OrdersSecret'),
     orderService: createFunction('Orders'),
@@ -48,4 +48,10 @@ export function createShopStack(parent: string, example: string): Stack {
   const { code } = transformSync(example.replaceAll(/^import .*/gm, ''), { loader: 'ts' })
   compileFunction(code, Object.keys(variables)).apply(stack, Object.values(variables))
   return stack
+}
+
+/** Returns a module that stands in for the reader's CDK app, with the real `localConfig` of the stack's outbox. */
+export function buildAppModule(stack: Stack): string {
+  const { localConfig } = stack.node.findChild('Outbox') as constructs.OutboxRelay
+  return `export const outbox = ${JSON.stringify({ localConfig })}`
 }
