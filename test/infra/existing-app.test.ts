@@ -34,6 +34,7 @@ const imports = {
   ConsumerQueue,
   DataApiUser,
   Duration,
+  EventBus,
   EmailSubscription,
   iam,
   Key,
@@ -57,7 +58,7 @@ const createFunction = (stack: cdk.Stack, id = 'Handler') => new lambda.Function
 const findMessages = (stack: cdk.Stack, text: string) =>
   getSynthesisMessages(stack).filter((message) => message.includes(text))
 
-it("the existing app's service is deployed after the migration and the consumer's rule", async () => {
+it("the existing app's service is deployed after the migration and the consumer's queue", async () => {
   const { stack, cluster, bus, addFunction } = createExistingApp()
   const orderService = addFunction('Orders')
   const stockFunction = addFunction('Stock')
@@ -69,7 +70,23 @@ it("the existing app's service is deployed after the migration and the consumer'
 
   const { DependsOn } = resource(Template.fromStack(stack), 'AWS::Lambda::Function', 'Orders')
   expect(DependsOn).toContainEqual(expect.stringMatching(/^OutboxMigration/))
-  expect(DependsOn).toContainEqual(expect.stringMatching(/^StockQueueRule/))
+  expect(DependsOn).toContainEqual(expect.stringMatching(/^Outbox.*stock.*Queue/i))
+})
+
+it("the bus guide's consumer gets a rule, a database user and the missed-events alarm", async () => {
+  const stack = otherStack()
+  const { cluster } = buildOutboxProps(stack, {}, 'Existing')
+  const stockFunction = createFunction(stack)
+
+  const headings = ['# Publish to EventBridge, SQS and SNS', '## Subscribe to a bus or topic']
+  const blocks = headings.flatMap((heading) => blocksBelow('docs/guide/aws-destinations.md', heading, 'ts'))
+  await addToStack(stack, blocks, { cluster, stockFunction })
+
+  const template = Template.fromStack(stack)
+  template.hasResourceProperties('AWS::Events::Rule', { EventPattern: { 'detail-type': ['OrderPlaced'] } })
+  template.hasResourceProperties('AWS::CloudWatch::Alarm', { MetricName: 'MissedEvents' })
+  expect(getFunctionEnvironment(template, 'Handler')).toHaveProperty('OUTBOX_SECRET_ARN')
+  expect(getWarningIds(stack)).toEqual([])
 })
 
 it.each(['the same', 'another'])("the SQS guide's example connects a function in %s stack", async (location) => {
@@ -78,7 +95,7 @@ it.each(['the same', 'another'])("the SQS guide's example connects a function in
   const consumerStack = location === 'another' ? new cdk.Stack(stack.node.root, 'billing', { env }) : stack
   const { cluster } = buildOutboxProps(stack, {})
 
-  const blocks = blocksBelow('docs/guide/aws-destinations.md', '# Publish to SQS and SNS', 'ts')
+  const blocks = blocksBelow('docs/guide/aws-destinations.md', '## Publish to your own queue', 'ts')
   await addToStack(stack, blocks, { cluster, billingFunction: createFunction(consumerStack) })
 
   Template.fromStack(consumerStack).hasResourceProperties('AWS::Lambda::EventSourceMapping', {
