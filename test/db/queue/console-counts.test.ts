@@ -23,7 +23,7 @@ const call = async <Name extends CallName>(name: Name, request: Calls[Name]['req
 const outcomes = {
   delivered,
   failed,
-  denied: { ...failed, errorCode: 'Denied' },
+  denied: { kind: 'failed', charge: true, errorCode: 'Denied', error: 'x' },
   retrying: retryAfter(HOUR_MS),
 } as const
 

@@ -64,6 +64,8 @@ const countAuditEntries = async () => (await rig.query('SELECT 1 FROM outbox.aud
 const changePause = (action: 'pause' | 'resume', destination: string, reason = 'upkeep') =>
   setPaused(rig.executor, 'outbox', { action, destination, actor: 'bob', reason, request: randomUUID() })
 
+const failWith = (errorCode: string): Outcome => ({ kind: 'failed', charge: true, errorCode, error: 'x' })
+
 async function writeSettled(count: number, outcome: Outcome, key: string | null = null): Promise<string[]> {
   const ids = await rig.write('OrderPlaced', key, count)
   await rig.settle('a', await rig.claim('a'), outcome)
@@ -89,7 +91,7 @@ function createGate(): { readonly opened: Promise<void>; readonly open: () => vo
 
 describe('an action changes only the events that were shown', () => {
   test.each([1, 2])("a card's Discard takes its %i failed events but not an acknowledged one", async (count) => {
-    const invalid = { ...failed, errorCode: 'InvalidMessageContents' }
+    const invalid = failWith('InvalidMessageContents')
     const acknowledged = await writeSettled(1, invalid)
     await rig.act('acknowledge', { ids: acknowledged })
     await writeSettled(count, invalid)
@@ -124,8 +126,8 @@ describe('an action changes only the events that were shown', () => {
   })
 
   test('a dialog warns if it selects more events than its card counted', async () => {
-    await writeSettled(2, { ...failed, errorCode: 'TooLarge' })
-    await writeSettled(3, { ...failed, errorCode: 'PayloadTooLarge' })
+    await writeSettled(2, failWith('TooLarge'))
+    await writeSettled(3, failWith('PayloadTooLarge'))
 
     await open('#/')
     await findCard('2 failed events').getByRole('button', { name: 'Retry' }).click()
