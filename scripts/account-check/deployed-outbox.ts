@@ -49,6 +49,7 @@ export class DeployedOutbox {
   readonly #signal: AbortSignal
   readonly #received = new Map<QueueName, readonly ReceivedMessage[]>()
   #outputs = new Map<string | undefined, string | undefined>()
+  #deployedAtMs = Infinity
 
   constructor(programs: Programs, signal: AbortSignal) {
     this.#programs = programs
@@ -58,6 +59,12 @@ export class DeployedOutbox {
   async loadOutputs(stack: ThrowawayStack): Promise<void> {
     const { Outputs = [] } = (await stack.describe()) ?? {}
     this.#outputs = new Map(Outputs.map(({ OutputKey, OutputValue }) => [OutputKey, OutputValue]))
+    this.#deployedAtMs = performance.now()
+  }
+
+  /** The time since the deployment ended. */
+  get ageSeconds(): number {
+    return (performance.now() - this.#deployedAtMs) / 1000
   }
 
   getOutput(name: string): string {

@@ -11,6 +11,8 @@ export type Prerequisite =
   | 'a working relay'
   | 'a working writer'
   | 'a working consumer'
+  | 'a working rule'
+  | 'a working subscription'
   | 'a permanent failure'
   | 'a blocked key'
 

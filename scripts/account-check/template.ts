@@ -59,7 +59,7 @@ export function createCheckStack(app: App, plan: Plan, variant: Variant): Outbox
   assert(bus && topic && stack.database, 'the stack is missing its bus, topic or cluster')
 
   addObservingQueues(stack, bus)
-  addService(stack, { cluster: stack.database, bus, topic, alarmTopic: stack.outbox.alarmTopic })
+  addService(stack, { outbox: stack.outbox, cluster: stack.database, bus, topic })
   makeDisposable(stack, createExpiry(stack, plan.expiresAt))
 
   if (isFailing) {
@@ -115,7 +115,10 @@ function createExpiry(stack: Stack, expiresAt: string): CfnSchedule {
   })
 }
 
-/** Ensures that deleting the stack leaves nothing behind. */
+/**
+ * Ensures that deleting the stack leaves nothing behind, including the queues and alarms that `addConsumer` retains.
+ * This has to happen in the template because the expiry can only delete the stack.
+ */
 function makeDisposable(stack: Stack, expiry: CfnSchedule): void {
   for (const resource of stack.node.findAll().filter((construct) => CfnResource.isCfnResource(construct))) {
     if (resource.cfnOptions.deletionPolicy !== undefined) {

@@ -28,10 +28,10 @@ export function buildChecks(stack: ThrowawayStack, programs: Programs, signal: A
   return [
     buildDeploymentCheck(context),
     buildDeliveryCheck(context),
-    // These two start the slow failures. They must precede the rollback, which briefly swaps the bus's route.
+    // These two must precede the rollback, which briefly swaps the bus's route.
     buildServiceCheck(context),
     buildConsumerCheck(context),
-    // Meanwhile, SNS applies the subscription's filter.
+    // Meanwhile, the slow failures that they started reach their alarms, and SNS applies the subscription's filter.
     buildAlarmCheck(context),
     buildDataApiCheck(context),
     buildRotationCheck(context),

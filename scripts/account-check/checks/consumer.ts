@@ -1,8 +1,8 @@
-// Checks the path from the service's writer through the bus to the consumer with the standard queue.
+// Checks the path from the service's writer to the direct consumer, and through the bus to a standard queue.
 import assert from 'node:assert'
 import { checkSingleEffects, type Delivery } from '../deployed-service.js'
 import type { Check, NoteDifference } from '../runner.js'
-import { EVENT_TYPES, IDLE_TIMEOUT_SECONDS, type Script } from '../service/contract.js'
+import { EVENT_TYPES, IDLE_TIMEOUT_SECONDS, type ScriptedEvent } from '../service/contract.js'
 import type { Context } from './context.js'
 import { checkQuickRetries } from './retries.js'
 
@@ -15,15 +15,13 @@ const MAX_BATCH_ROUNDS = 3
 
 const FIRST_EVENT = { eventType: 'Written', label: 'written' }
 
-const { healthy, undeclared, unsubscribed } = EVENT_TYPES.bus
+const { direct, bus } = EVENT_TYPES
 
-export function buildServiceCheck({ outbox, service, slowFailures }: Context): Check {
+export function buildServiceCheck({ outbox, service }: Context): Check {
   async function write(): Promise<string> {
     await service.createTables()
     const [eventId = ''] = await service.write(FIRST_EVENT)
     await outbox.receiveEvent('destination', eventId)
-
-    slowFailures.startBlockingKey()
     return 'the event arrived'
   }
 
@@ -36,13 +34,13 @@ export function buildServiceCheck({ outbox, service, slowFailures }: Context): C
     return `nothing was stored, and the transaction threw ${transactionError}`
   }
 
-  async function warmUp(): Promise<string> {
+  async function warmUp(prefix: string, eventType: string): Promise<string> {
     const seconds = await service.warmUp({
       description: "an effect of the service's event",
-      prefix: 'warm-up',
+      prefix,
       seconds: WARM_UP_SECONDS,
-      write: (number) => service.write({ eventType: undeclared, label: `warm-up-${number}` }),
-      listArrivals: () => service.listEffects('warm-up'),
+      write: (number) => service.write({ eventType, label: `${prefix}-${number}` }),
+      listArrivals: () => service.listEffects(prefix),
     })
     return `the first effect came after ${seconds} s`
   }
@@ -63,10 +61,16 @@ export function buildServiceCheck({ outbox, service, slowFailures }: Context): C
         run: catchFailedWrite,
       },
       {
-        expected: 'an event from the writer reaches a `ConsumerQueue` through the bus, and its handler commits',
+        expected: 'an event from the writer reaches a consumer from `addConsumer`, and its handler commits',
         requires: 'a working writer',
         provides: 'a working consumer',
-        run: warmUp,
+        run: () => warmUp('direct-warm-up', direct.healthy),
+      },
+      {
+        expected: 'an event from the writer reaches a `ConsumerQueue` through the bus, and its handler commits',
+        requires: 'a working writer',
+        provides: 'a working rule',
+        run: () => warmUp('bus-warm-up', bus.undeclared),
       },
     ],
   }
@@ -76,19 +80,19 @@ export function buildServiceCheck({ outbox, service, slowFailures }: Context): C
 export function buildConsumerCheck(context: Context): Check {
   const { service, slowFailures } = context
 
-  async function applyOnce(script: Script): Promise<readonly Delivery[]> {
-    await service.write({ eventType: undeclared, ...script })
-    checkSingleEffects(await service.waitForEffects(script.label, [script.label]))
-    return service.listDeliveries(script.label)
+  async function applyOnce(event: ScriptedEvent): Promise<readonly Delivery[]> {
+    await service.write(event)
+    checkSingleEffects(await service.waitForEffects(event.label, [event.label]))
+    return service.listDeliveries(event.label)
   }
 
-  async function retryQuickly(noteDifference: NoteDifference): Promise<string> {
-    return checkQuickRetries(await applyOnce({ label: 'retried', fault: 'throw', faultyRuns: 2 }), noteDifference)
+  async function retryQuickly(label: string, eventType: string, note: NoteDifference): Promise<string> {
+    return checkQuickRetries(await applyOnce({ eventType, label, fault: 'throw', faultyRuns: 2 }), note)
   }
 
-  async function interruptRun(fault: 'idle' | 'slow', subject: string, note: NoteDifference): Promise<string> {
-    const deliveries = await applyOnce({ label: fault, fault })
-    const runCount = await service.countRuns(fault)
+  async function interruptRun(event: ScriptedEvent, subject: string, note: NoteDifference): Promise<string> {
+    const deliveries = await applyOnce(event)
+    const runCount = await service.countRuns(event.label)
 
     if (runCount === 1) {
       note({ subject, expected: 'a rollback and another run', seen: 'the first run committed' })
@@ -96,39 +100,54 @@ export function buildConsumerCheck(context: Context): Check {
     return `one effect (runs of the handler: ${runCount}, deliveries: ${deliveries.length})`
   }
 
-  async function failPermanently(): Promise<string> {
-    await slowFailures.writePermanentFailure()
-    await service.write({ eventType: healthy, label: 'next' })
-    checkSingleEffects(await service.waitForEffects('next', ['next']))
+  async function failAndContinue(writeFailure: () => Promise<void>, label: string): Promise<string> {
+    await writeFailure()
+    await applyOnce({ eventType: direct.healthy, label })
     return 'the next event had one effect'
   }
 
-  const requires = 'a working consumer'
+  const slowEvent = { eventType: direct.undeclared, label: 'slow', fault: 'slow' } as const
+  const idleEvent = { eventType: bus.undeclared, label: 'idle', fault: 'idle' } as const
   return {
     name: 'Consumer',
     minutes: 3,
     probes: [
       {
-        expected: 'an event has exactly one effect, despite duplicates in a batch with a failed message',
-        requires,
-        run: (note) => sendDuplicates(context, note),
+        expected: 'the first two retries come before the visibility timeout',
+        requires: 'a working consumer',
+        run: (note) => retryQuickly('direct-retried', direct.undeclared, note),
       },
-      { expected: 'the first two retries come before the visibility timeout', requires, run: retryQuickly },
       {
-        expected: "a transaction that's idle for too long leaves exactly one effect",
-        requires,
-        run: (note) => interruptRun('idle', `A transaction is idle for more than ${IDLE_TIMEOUT_SECONDS} s.`, note),
+        expected: "a blocked key doesn't stop other events",
+        requires: 'a working consumer',
+        provides: 'a blocked key',
+        run: () => failAndContinue(() => slowFailures.blockKey(), 'after-blocked'),
       },
       {
         expected: 'a handler that runs too long leaves exactly one effect',
-        requires,
-        run: (note) => interruptRun('slow', "A handler outlasts its function's timeout.", note),
+        requires: 'a working consumer',
+        run: (note) => interruptRun(slowEvent, "A handler outlasts its function's timeout.", note),
       },
       {
         expected: "an event that fails permanently doesn't stop the next one",
-        requires,
+        requires: 'a working consumer',
         provides: 'a permanent failure',
-        run: failPermanently,
+        run: () => failAndContinue(() => slowFailures.writePermanentFailure(), 'after-permanent'),
+      },
+      {
+        expected: 'behind the bus, an event has exactly one effect despite duplicates in a batch with a failed message',
+        requires: 'a working rule',
+        run: (note) => sendDuplicates(context, note),
+      },
+      {
+        expected: 'behind the bus, the first two retries come before the visibility timeout',
+        requires: 'a working rule',
+        run: (note) => retryQuickly('bus-retried', bus.undeclared, note),
+      },
+      {
+        expected: "behind the bus, a transaction that's idle for too long leaves exactly one effect",
+        requires: 'a working rule',
+        run: (note) => interruptRun(idleEvent, `A transaction is idle for more than ${IDLE_TIMEOUT_SECONDS} s.`, note),
       },
     ],
   }
@@ -153,8 +172,8 @@ async function sendMixedMessages({ outbox, service }: Context, prefix: string): 
   const failingLabels = Array.from({ length: PAIR_COUNT }, (_, index) => `${prefix}-failing-${index + 1}`)
 
   // The consumer's rule ignores the failing events, so they reach its queue only together with the duplicates.
-  const failingEvents = failingLabels.map((label) => ({ eventType: unsubscribed, label, fault: 'throw' as const }))
-  const eventIds = await service.write({ eventType: healthy, label: original }, ...failingEvents)
+  const failingEvents = failingLabels.map((label) => ({ eventType: bus.unsubscribed, label, fault: 'throw' as const }))
+  const eventIds = await service.write({ eventType: bus.healthy, label: original }, ...failingEvents)
   const bodies: string[] = []
   for (const eventId of eventIds) {
     bodies.push(await outbox.receiveEvent('bus', eventId))

@@ -4,8 +4,8 @@ import type { DeployedOutbox } from '../deployed-outbox.js'
 import { checkSingleEffects } from '../deployed-service.js'
 import { formatNotification, parseNotification, type AlarmNotification } from '../notification.js'
 import type { Check, NoteDifference } from '../runner.js'
-import { DECLARED_CONSUMERS, EVENT_TYPES, VISIBILITY_SECONDS } from '../service/contract.js'
-import { BLOCKED_KEY, PERMANENT_LABEL } from '../slow-failures.js'
+import { DECLARED_CONSUMERS, DIRECT_CONSUMER, VISIBILITY_SECONDS } from '../service/contract.js'
+import { BLOCKED_KEY, BLOCKED_LABELS, PERMANENT_LABEL } from '../slow-failures.js'
 import type { Context } from './context.js'
 
 const READ_SECONDS = 120
@@ -87,24 +87,13 @@ async function waitForAlarm({ outbox, slowFailures }: Context, outputName: strin
   return formatNotification(parseNotification(body))
 }
 
-async function releaseKey({ service, slowFailures }: Context): Promise<string> {
+async function releaseKey({ service }: Context): Promise<string> {
   const earlyEffects = await service.listEffects(BLOCKED_KEY)
   await service.releaseBlockedEvents()
   assert(earlyEffects.length === 0, `these events overtook the failing one: ${earlyEffects.join(', ')}`)
 
-  // The subscription's new filter might have dropped any of the earlier events, so wait for one that's written now.
-  const event = { eventType: EVENT_TYPES.topic.undeclared, orderingKey: BLOCKED_KEY, label: `${BLOCKED_KEY}-last` }
-  await service.write(event)
-  const effects = await service.waitForEffects(BLOCKED_KEY, [event.label])
-
-  const deliveredLabels = (await service.listDeliveries(BLOCKED_KEY)).map(({ label }) => label)
-  const expectedEffects = [...slowFailures.blockedLabels, event.label].filter((label) =>
-    deliveredLabels.includes(label),
-  )
-  assert(
-    effects.join() === expectedEffects.join(),
-    `the effects were ${effects.join(', ')} instead of ${expectedEffects.join(', ')}`,
-  )
+  const effects = await service.waitForEffects(BLOCKED_KEY, BLOCKED_LABELS)
+  assert(effects.join() === BLOCKED_LABELS.join(), `the effects were ${effects.join(', ')}`)
   return `the effects were ${effects.join(', ')}`
 }
 
@@ -120,7 +109,7 @@ async function checkNothingMissed({ outbox, slowFailures }: Context): Promise<st
   const description = 'a notification from each consumer\'s "Missed events" alarm'
   const changes = await outbox.poll(description, slowFailures.remainingSeconds, async () => {
     const notifications = await readNotifications(outbox)
-    const changesByConsumer = Object.keys(DECLARED_CONSUMERS).map((consumer) =>
+    const changesByConsumer = [DIRECT_CONSUMER, ...Object.keys(DECLARED_CONSUMERS)].map((consumer) =>
       notifications.filter(({ AlarmName }) => AlarmName.includes(`MissedEventsAlarm${consumer}`)),
     )
     return changesByConsumer.every(({ length }) => length > 0) ? changesByConsumer.flat() : undefined

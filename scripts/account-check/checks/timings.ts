@@ -64,7 +64,7 @@ export function buildTimingsCheck({ outbox, service }: Context): Check {
   }
 
   async function timeTransactions(): Promise<string> {
-    const stream = { prefix: 'timed-consumer', eventType: EVENT_TYPES.bus.healthy, count: 40, perSecond: 4 }
+    const stream = { prefix: 'timed-consumer', eventType: EVENT_TYPES.direct.healthy, count: 40, perSecond: 4 }
     const transactions = await writeStream(stream)
     const writeTimesMs = transactions.map(({ startedAtMs, committedAtMs }) => committedAtMs - startedAtMs)
 

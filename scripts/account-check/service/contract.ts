@@ -1,18 +1,22 @@
 // What the service's functions, their template and the checks agree on.
 
+/** The name of the consumer that `addConsumer` creates, which is also its destination. */
+export const DIRECT_CONSUMER = 'direct'
+
 /**
- * Each consumer declares only its `healthy` type in `alarms.consumers`. An event that's meant to fail, wait or warm up
- * must use another type, or it would count as missed.
+ * Each consumer is checked for missed events only of its `healthy` type. An event that's meant to fail or wait, or that
+ * a new rule or filter might drop, must use another type.
  */
 export const EVENT_TYPES = {
+  direct: { healthy: 'DirectOrder', undeclared: 'DirectDrill' },
   bus: { healthy: 'BusOrder', undeclared: 'BusDrill', unsubscribed: 'BusCopy' },
   topic: { healthy: 'TopicOrder', undeclared: 'TopicDrill' },
 } as const
 
-/** The value of `alarms.consumers`. */
+/** The value of `alarms.consumers`. `addConsumer` declares its own consumer. */
 export const DECLARED_CONSUMERS = { standard: [EVENT_TYPES.bus.healthy], fifo: [EVENT_TYPES.topic.healthy] }
 
-export const ROLES = { writer: 'check_writer', consumer: 'check_consumer' } as const
+export const ROLES = { writer: 'check_writer', direct: 'check_direct', subscriber: 'check_subscriber' } as const
 
 /** The environment variable that contains a consumer's inbox name. */
 export const CONSUMER_VARIABLE = 'CONSUMER_NAME'
@@ -21,7 +25,7 @@ export const CONSUMER_VARIABLE = 'CONSUMER_NAME'
 export const ATTRIBUTE_HEADER = 'note'
 
 export const CONSUMER_TIMEOUT_SECONDS = 20
-/** The `timeout` of the consumers' database user. */
+/** The `timeout` of the database user that the bus's and the topic's consumers share. */
 export const IDLE_TIMEOUT_SECONDS = 5
 export const VISIBILITY_SECONDS = 60
 
@@ -92,5 +96,5 @@ export const SCHEMA_SQL: readonly string[] = [
   )`,
   `GRANT INSERT ON orders TO ${ROLES.writer}`,
   `GRANT outbox_writer TO ${ROLES.writer}`,
-  `GRANT SELECT, INSERT, UPDATE ON effects, runs, failures, releases, deliveries TO ${ROLES.consumer}`,
+  `GRANT SELECT, INSERT, UPDATE ON effects, runs, failures, releases, deliveries TO ${ROLES.direct}, ${ROLES.subscriber}`,
 ]

@@ -159,6 +159,7 @@ describe('the account check', () => {
 
     expect(await command.ended).toBe(3)
     expect(command.output()).toMatch(/BusQueue\w+ DELETE_SKIPPED/)
+    expect(command.output()).toMatch(/OutboxConsumerdirect\w+ DELETE_SKIPPED/)
     expect(command.output()).toMatch(DELETION_COMMAND)
   })
 })

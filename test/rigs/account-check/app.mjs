@@ -21,7 +21,7 @@ const faults = {
   'retained-queues': ['AWS::SQS::Queue', (resource) => (resource.DeletionPolicy = 'Retain')],
   'short-migration-timeout': ['Custom::OutboxMigration', ({ Properties }) => (Properties.ServiceTimeout = '90')],
   'short-user-timeout': ['Custom::DataApiUser', ({ Properties }) => (Properties.ServiceTimeout = '90')],
-  // A FIFO topic can feed a standard queue, which doesn't hold back a key's later events.
+  // The relay and a FIFO topic can both feed a standard queue, which doesn't hold back a key's later events.
   'unordered-queue': [
     'AWS::SQS::Queue',
     ({ Properties = {} }) => {

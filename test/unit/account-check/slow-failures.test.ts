@@ -29,40 +29,43 @@ describe('the check that "Missed events" stays OK', () => {
     return runProbe('Missed events', { outbox, slowFailures: { remainingSeconds: 0 } })
   }
 
-  it("passes if both consumers' alarms changed to OK", async () => {
-    await expect(runWith(['standard', 'OK'], ['fifo', 'OK'])).resolves.toContain('changed to OK')
+  it("passes if every consumer's alarm changed to OK", async () => {
+    await expect(runWith(['direct', 'OK'], ['standard', 'OK'], ['fifo', 'OK'])).resolves.toContain('changed to OK')
   })
 
-  it("fails if one consumer's alarm is silent", async () => {
-    await expect(runWith(['standard', 'OK'])).rejects.toThrow('not within')
+  it("fails if the direct consumer's alarm is silent", async () => {
+    await expect(runWith(['standard', 'OK'], ['fifo', 'OK'])).rejects.toThrow('not within')
   })
 
   it('fails if an alarm fired and recovered', async () => {
-    await expect(runWith(['standard', 'OK'], ['fifo', 'ALARM'], ['fifo', 'OK'])).rejects.toThrow('changed to ALARM')
+    const probe = runWith(['direct', 'OK'], ['standard', 'OK'], ['fifo', 'ALARM'], ['fifo', 'OK'])
+
+    await expect(probe).rejects.toThrow('changed to ALARM')
   })
 })
 
 describe("the check of the blocked key's events", () => {
-  const effects = ['blocked-failing-1', 'blocked-last']
+  const labels = ['blocked-failing', 'blocked-waiting-1', 'blocked-waiting-2']
 
-  function runWith(deliveredLabels: string[]) {
+  function runWith(earlyEffects: string[], effects: string[]) {
     const service = {
-      listEffects: () => [],
+      listEffects: () => earlyEffects,
       releaseBlockedEvents: () => undefined,
-      write: () => undefined,
       waitForEffects: () => effects,
-      listDeliveries: () => deliveredLabels.map((label) => ({ label })),
     }
-    const slowFailures = { blockedLabels: ['blocked-failing-1', 'blocked-waiting-1'] }
-    return runProbe('blocked key', { service, slowFailures })
+    return runProbe('blocked key', { service })
   }
 
-  it("passes if the subscription's filter dropped an event", async () => {
-    await expect(runWith(effects)).resolves.toContain('blocked-last')
+  it('passes if the events wait and are then applied in order', async () => {
+    await expect(runWith([], labels)).resolves.toContain(labels.join(', '))
   })
 
-  it('fails if the consumer received an event and lost it', async () => {
-    await expect(runWith([...effects, 'blocked-waiting-1'])).rejects.toThrow(/instead of .*blocked-waiting-1/)
+  it('fails if an event overtook the failing one', async () => {
+    await expect(runWith(['blocked-waiting-1'], labels)).rejects.toThrow('overtook the failing one: blocked-waiting-1')
+  })
+
+  it('fails if the events are applied in another order', async () => {
+    await expect(runWith([], labels.toReversed())).rejects.toThrow('the effects were blocked-waiting-2')
   })
 })
 
