@@ -8,7 +8,7 @@ import { OutboxRelay } from '../../lib/index.js'
 import { runCli } from '../../src/cli/main.js'
 import { createDataApiDatabase, createInbox, createOutbox, sqsHandler } from '../../src/client/drivers/data-api.js'
 import type { ReceivedEvent } from '../../src/core/model/received-event.js'
-import { startLocalConsumer } from '../../src/local/consumer/consumer.js'
+import { type LocalConsumer, startLocalConsumer } from '../../src/local/consumer/consumer.js'
 import { fakeTerminal } from '../support/commands/fake-terminal.js'
 import { createTmpdir } from '../support/commands/leftovers.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
@@ -27,7 +27,8 @@ function createShop(): OutboxRelay {
     destinations: { bus: new EventBus(scope, 'Bus') },
   })
 
-  for (const [name, events] of Object.entries({ stock: ['Placed', 'Canceled'], 'shop.billing': ['Placed'] })) {
+  const eventsByName = { stock: ['Placed', 'Canceled'], 'shop.billing': ['Placed'], 'shop.refunds': ['Refunded'] }
+  for (const [name, events] of Object.entries(eventsByName)) {
     const handler = new LambdaFunction(scope, name, {
       runtime: Runtime.NODEJS_24_X,
       handler: 'index.handler',
@@ -54,7 +55,7 @@ const failures = new Map<string, number>()
 for (const [name, value] of Object.entries(stack.environment)) {
   vi.stubEnv(name, value)
 }
-const consumers = await Promise.all([startConsumer('stock'), startConsumer('shop.billing')])
+const consumers = await Promise.all<LocalConsumer>([startConsumer('stock'), startConsumer('shop.billing')])
 afterAll(async () => {
   await Promise.all(consumers.map((consumer) => consumer.stop()))
   vi.unstubAllEnvs()
@@ -127,4 +128,19 @@ test("a replay of a consumer's destination reruns only that consumer", async () 
 
   await expect.poll(() => listApplied('stock', 'd')).toEqual(['d1', 'd1', 'd2'])
   await expect.poll(() => listApplied('shop.billing', 'd')).toEqual(['d1', 'd2'])
+})
+
+test("a handler whose inbox doesn't have the consumer's name fails, as it would on AWS", async () => {
+  const effect = vi.fn(() => Promise.resolve())
+  const errors: unknown[] = []
+  const inbox = createInbox({ consumer: 'billing', database: createDataApiDatabase() })
+  const handler = sqsHandler(inbox, { '*': effect }, (error) => void errors.push(error))
+  consumers.push(await startLocalConsumer({ name: 'billing', from: 'shop.refunds', handler }))
+
+  await publish({ e1: 'Refunded' })
+
+  await expect
+    .poll(() => String(errors[0]))
+    .toContain('is the consumer "shop.refunds", but its inbox is named "billing"')
+  expect(effect).not.toHaveBeenCalled()
 })

@@ -1,6 +1,6 @@
 import { canaryPattern } from '../../core/relay/canary.js'
 import type { Destinations } from '../../destinations/kinds.js'
-import { toDeadLetterQueueName, localQueueUrl, queueArn, type ResourcePlan } from '../config/resources.js'
+import { CONSUMER_TAG, toDeadLetterQueueName, localQueueUrl, queueArn, type ResourcePlan } from '../config/resources.js'
 import { ACCOUNT, REGION } from '../protocol/service-call.js'
 import type { LocalStackDescription } from './contract.js'
 import { INSTALLATION, loginSecretArn } from './database.js'
@@ -10,8 +10,9 @@ import type { Services } from './services.js'
 export const RELAY_FUNCTION = 'relay'
 
 export async function createResources({ sqs, sns, eventBridge }: Services, plan: ResourcePlan): Promise<void> {
-  for (const queue of Object.values(plan.queues)) {
-    await sqs.createQueue(queue, plan.created.get(queue))
+  for (const [name, queue] of Object.entries(plan.queues)) {
+    const tags = plan.consumers.includes(name) ? { [CONSUMER_TAG]: name } : undefined
+    await sqs.createQueue(queue, plan.created.get(queue), tags)
   }
   for (const queue of plan.created.keys()) {
     await sqs.createQueue(toDeadLetterQueueName(queue))

@@ -20,7 +20,11 @@ const INNER_URL = `http://sqs.us-east-1.localhost/${ACCOUNT}/`
 /** Emulates SQS by wrapping fauxqs, adding missing validation, and pointing queue URLs to the local endpoint. */
 export interface Sqs extends LocalService {
   /** Creates a queue if it doesn't exist. A name ending in `.fifo` creates a FIFO queue. */
-  createQueue(name: string, attributes?: Readonly<Record<string, string>>): Promise<void>
+  createQueue(
+    name: string,
+    attributes?: Readonly<Record<string, string>>,
+    tags?: Readonly<Record<string, string>>,
+  ): Promise<void>
   /** Delivers a message from an EventBridge rule, bypassing fault injection. Returns an error message on failure. */
   deliver(queueName: string, body: string, groupId?: string): Promise<string | undefined>
   /** Receives and deletes up to ten messages like Lambda's poller, bypassing fault injection. */
@@ -153,8 +157,8 @@ export function createSqs(fauxqs: Fauxqs): Sqs {
       const inner = 'QueueUrl' in body ? { ...body, QueueUrl: INNER_URL + parseQueueName(body['QueueUrl']) } : body
       return rewriteResponse(operation, body, request.headers['host'] ?? '127.0.0.1', await call(operation, inner))
     },
-    async createQueue(name, attributes = {}) {
-      const response = await call('CreateQueue', { QueueName: name, Attributes: attributes })
+    async createQueue(name, attributes = {}, tags = {}) {
+      const response = await call('CreateQueue', { QueueName: name, Attributes: attributes, tags })
       if (response.status !== 200) {
         throw new Error(`queue "${name}" was not created: ${response.body.toString()}`)
       }
