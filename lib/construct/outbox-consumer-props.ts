@@ -9,6 +9,9 @@ export interface OutboxConsumerProps extends QueueProcessingProps {
   /**
    * The function that runs `sqsHandler`. It can be in any stack with the outbox's stage, account and region, and can't
    * be an alias or a version. Use a separate function for each consumer.
+   *
+   * If other resources in the outbox's stack refer to the handler's stack, call
+   * `outboxStack.addStackDependency(handlerStack)`. Otherwise, the stacks form a cycle.
    */
   readonly handler: LambdaFunction
   /**

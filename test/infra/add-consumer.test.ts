@@ -364,6 +364,8 @@ describe('a handler that also writes events', () => {
     /** Whether the bus is in the handler's stack, which then deploys before the outbox's. */
     readonly hasBus?: boolean
     readonly waitsForOutbox?: boolean
+    /** Whether the outbox's stack declares a dependency on the handler's. */
+    readonly isDependency?: boolean
   }
   const addStack = ({ node, account, region }: Stack) => new Stack(node.root, 'Other', { env: { account, region } })
   const nest = (shop: Stack, id = 'Inner') => new NestedStack(shop, id)
@@ -371,6 +373,7 @@ describe('a handler that also writes events', () => {
   it.each<[string, mappingStack: 'outbox' | 'handler', (shop: Stack) => Layout]>([
     ['in a later stack', 'handler', (shop) => ({ outbox: shop, handler: addStack(shop) })],
     ['in an earlier stack', 'outbox', (shop) => ({ outbox: shop, handler: addStack(shop), hasBus: true })],
+    ['in a declared dependency', 'outbox', (shop) => ({ outbox: shop, handler: addStack(shop), isDependency: true })],
     ['in a nested stack', 'handler', (shop) => ({ outbox: shop, handler: nest(shop) })],
     ['in an earlier sibling', 'outbox', (shop) => ({ outbox: nest(shop), handler: nest(shop, 'Other'), hasBus: true })],
     ['beside a nested outbox', 'handler', (shop) => ({ outbox: nest(shop), handler: shop })],
@@ -385,6 +388,9 @@ describe('a handler that also writes events', () => {
     outbox.grantWrite(handler, user!.secret)
     if (layout.hasBus === true) {
       outbox.addDestination('bus', new EventBus(layout.handler, 'Events'))
+    }
+    if (layout.isDependency === true) {
+      layout.outbox.addStackDependency(layout.handler)
     }
     if (layout.waitsForOutbox === true) {
       handler.node.addDependency(outbox)
@@ -438,6 +444,27 @@ describe('a change that disconnects a queue', () => {
     for (const { AlarmActions } of alarms) {
       expect(AlarmActions).toEqual(Object.keys(after.findResources('AWS::SNS::Topic')).map((Ref) => ({ Ref })))
     }
+  })
+
+  it('is reported to the new topic as missed events if the outbox moves and keeps its installation', () => {
+    const deployAt = (id: string): Template => {
+      const stack = otherStack()
+      const outbox = new OutboxRelay(stack, id, buildOutboxProps(stack, { installation: 'shop' }))
+      outbox.addConsumer('stock', { handler: createHandler(stack, 'Stock'), events: ['Placed'], role: 'shop_stock' })
+      return Template.fromStack(stack)
+    }
+
+    const before = deployAt('Outbox')
+    const after = deployAt('Moved')
+
+    // An unchanged declaration keeps its start, so the check includes the events in the retained queues.
+    expect(listOrphans(before, after, QUEUE)).toHaveLength(2)
+    expect(readSetting(after, 'MovedMigrateFunction', migrateSettings.expectedConsumers)).toEqual(
+      readSetting(before, 'OutboxMigrateFunction', migrateSettings.expectedConsumers),
+    )
+    expect(listAlarms(after, 'MissedEvents')).toMatchObject([
+      { AlarmActions: [{ Ref: expect.stringMatching(/^MovedAlarmTopic/) as unknown }] },
+    ])
   })
 
   it("can't be blocked, because a consumer adds no custom resource", () => {
