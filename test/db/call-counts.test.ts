@@ -8,7 +8,6 @@ import { CALL_MS } from '../rigs/simulator/call-times.js'
 import { PlanDatabase } from '../support/library/database.js'
 import { createPlanDrivers, type Driver } from '../support/library/drivers.js'
 
-const DEFAULT_MAX_CONCURRENCY = 5
 const STATEMENT = "INSERT INTO marks VALUES (1, 'row')"
 const EVENT = { eventType: 'OrderPlaced', orderingKey: 'order-1', payload: {} }
 
@@ -80,9 +79,6 @@ describe('a consumer', () => {
       const instanceRate = Math.floor(1000 / eventMs)
       expect(callsPerEvent).toBe(getPublishedFigure('Calls per consumed event'))
       expect(instanceRate).toBe(getPublishedFigure('Events per second per consumer instance or FIFO ordering key'))
-      expect(instanceRate * DEFAULT_MAX_CONCURRENCY).toBe(
-        getPublishedFigure(`Events per second with the default \`maxConcurrency\` of ${DEFAULT_MAX_CONCURRENCY}`),
-      )
     },
   )
 

@@ -6,7 +6,7 @@ import type { EngineName } from '../../../src/store/shared/engine-name.js'
 export const CALL_MS = { begin: 8, commit: 11, small: 52, large: 9 } as const
 
 /** Responses with 1,200 bytes of data were slow, and those with 1,500 bytes were fast. */
-const SMALL_RESPONSE_BYTES = 1400
+export const SMALL_RESPONSE_BYTES = 1400
 /** The approximate size of a response's JSON, apart from its values. */
 const JSON_BYTES = { response: 60, columnMetadata: 265, value: 17 }
 /** An empty claim has metadata for these columns too. */
