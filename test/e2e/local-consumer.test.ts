@@ -52,14 +52,11 @@ async function consume(options: Omit<LocalConsumerOptions, 'handler'>, handlers:
 
 test('createDataApiDatabase reads either all or none of its connection settings from the environment', async () => {
   const statement = { sql: 'SELECT 1 AS one', repeatable: true }
-  const [earlyDatabase, partialDatabase] = [
-    createDataApiDatabase(),
-    createDataApiDatabase({ database: 'other' } as never),
-  ]
+  const earlyDatabase = createDataApiDatabase()
+  expect(() => createDataApiDatabase({ database: 'other' } as never)).toThrow('resourceArn is missing')
   vi.stubEnv('OUTBOX_SECRET_ARN', '')
 
   expect((await earlyDatabase.execute(statement)).rows).toEqual([{ one: 1 }])
-  await expect(partialDatabase.execute(statement)).rejects.toBeInstanceOf(Error)
   await expect(createDataApiDatabase().execute(statement)).rejects.toThrow(
     'OUTBOX_SECRET_ARN is not set: attach a DataApiUser',
   )
