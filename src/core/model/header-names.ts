@@ -5,7 +5,8 @@ export const MAX_ATTRIBUTE_NAME_LENGTH = 20
 
 /** Matches whole names because a header such as `cookieConsent` is harmless. */
 const CREDENTIAL_NAME = /^((proxy)?authorization|(set)?cookie|x?apikey|xauthtoken|xamzsecuritytoken)$/
-const SECRET_SUFFIX = /(authorization|cookies?|apikey|token|secret|password|authpw|credentials?)$/
+const SECRET_SUFFIX =
+  /(auth(orization|pw)?|cookies?|(api|access|private|secret|subscription)key|token|jwt|secret|passw(or)?d|credentials?)$/
 
 /** Reduces a name to its ASCII letters and digits in lowercase. A name without any stays distinct. */
 export function normalizeHeaderName(name: string): string {

@@ -2,6 +2,8 @@
 import { isCredentialName, suggestsCredential } from '../../core/model/header-names.js'
 
 const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s"[\]{},:]+/g
+/** Matches a bearer token or a JSON Web Token. */
+const TOKEN_VALUE = /^([Bb]earer \S+$|eyJ[\w-]+\.)/
 
 /**
  * Returns the JSON tokens of each header's value. If a name is repeated, its last value wins, as in `JSON.parse`.
@@ -33,7 +35,7 @@ export function tokenizeValues(json: string): ReadonlyMap<string, readonly strin
 
 /**
  * Returns whether a header might contain a credential at any depth. Frameworks store a request's headers as arrays
- * (`"Cookie": ["..."]`), as nested objects or as pairs (`[["Cookie", "..."]]`).
+ * (`"Cookie": ["..."]`), as nested objects, as pairs (`[["Cookie", "..."]]`) or as lines (`["Cookie: ..."]`).
  */
 export function mayContainCredential(header: string, tokens: readonly string[]): boolean {
   return (
@@ -45,8 +47,10 @@ export function mayContainCredential(header: string, tokens: readonly string[]):
       }
 
       const text = parseString(token)
-      const isKey = tokens[index + 1] === ':'
-      return suggestsCredential(header) || (isKey ? suggestsCredential(text) : isCredentialName(text))
+      const [name = ''] = text.split(':', 1)
+      const isFollowedByValue = name !== text || tokens[index + 1] === ':' || tokens[index + 1] === ','
+      const namesCredential = isFollowedByValue ? suggestsCredential(name) : isCredentialName(name)
+      return suggestsCredential(header) || namesCredential || TOKEN_VALUE.test(text)
     })
   )
 }
