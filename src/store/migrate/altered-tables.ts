@@ -37,14 +37,15 @@ export function findAlteredTables(
     for (const column of columns) {
       const { name } = column
       const actualDefinition = catalog.get(`column ${table}.${name}`)
+      const actualType = actualDefinition === undefined ? undefined : parseType(actualDefinition)
       const difference = actualDefinition === undefined ? undefined : compareColumn(column, actualDefinition)
       if (difference !== undefined) {
-        report(`column ${table}.${name} ${difference}`, engine.migration.restoreColumn(column))
+        report(`column ${table}.${name} ${difference}`, engine.migration.restoreColumn(column, actualType))
       }
 
       // Columns added by later migrations have separate statements, so the migrator can restore them automatically.
       if (actualDefinition === undefined && originalColumns.includes(column)) {
-        report(`column ${table}.${name} is missing`, engine.migration.restoreColumn(column, true))
+        report(`column ${table}.${name} is missing`, engine.migration.restoreColumn(column, actualType))
       }
     }
 
@@ -102,8 +103,12 @@ function findNonUnicodeRoutines(outbox: string, catalog: Catalog): readonly Sche
   return [{ problem, cure: drops.join('; ') }]
 }
 
+function parseType(actualDefinition: string): string {
+  return actualDefinition.replace(' NOT NULL', '').replace(' DEFAULT', '')
+}
+
 function compareColumn(column: ColumnDefinition, actualDefinition: string): string | undefined {
-  const type = actualDefinition.replace(' NOT NULL', '').replace(' DEFAULT', '')
+  const type = parseType(actualDefinition)
   if (type !== column.type && !(getTextCapacity(type) >= getTextCapacity(column.type))) {
     return `has type ${type} but must be ${column.type}`
   }

@@ -116,14 +116,16 @@ export const requiredState: MigrationEngine['requiredState'] = async ({ schema }
   ]
 }
 
-export const restoreColumn: MigrationEngine['restoreColumn'] = (column, isMissing) => {
+export const restoreColumn: MigrationEngine['restoreColumn'] = (column, actualType) => {
   const { name, type, collation, identity } = column
-  if (isMissing === true) {
+  if (actualType === undefined) {
     return `ADD COLUMN ${name} ${columnSql(column)}`
   }
 
+  const changeType = `TYPE ${type}${collation === undefined ? '' : ` COLLATE ${collation}`} USING CAST(${name} AS ${type})`
   return [
-    `TYPE ${type}${collation === undefined ? '' : ` COLLATE ${collation}`} USING CAST(${name} AS ${type})`,
+    // PostgreSQL rejects this clause if a trigger or view uses the column, even if the type stays the same.
+    ...(actualType === type ? [] : [changeType]),
     ...(column.isNullable ? ['DROP NOT NULL'] : []),
     ...(column.default === undefined ? [] : [`SET DEFAULT ${column.default}`]),
     ...(identity === undefined ? [] : ['DROP IDENTITY IF EXISTS', `ADD ${identity}`]),
