@@ -126,6 +126,39 @@ describe.runIf(!isMysql)('lastval()', () => {
     await expect(readLastId()).rejects.toThrow('permission denied')
   })
 
+  test("doesn't make a write wait for a lock on the sequence of an earlier transaction", async () => {
+    const { service, user, table, insertOrder } = await startService()
+    await admin.query(`ALTER TABLE ${table} OWNER TO ${user}`)
+    const migration = await openSession(user)
+    await service.query(insertOrder)
+    await migration.query(`BEGIN; DROP TABLE ${table}`)
+
+    await service.query(`SET statement_timeout = '20s'`)
+
+    expect(await service.query(`${writeEvent} RETURNING id`)).toHaveLength(1)
+  })
+
+  test("doesn't fail a write if the service can't call set_config()", async () => {
+    const { service, insertOrder } = await startService()
+    await admin.query('REVOKE EXECUTE ON FUNCTION set_config FROM PUBLIC')
+    onTestFinished(async () => {
+      await admin.query('GRANT EXECUTE ON FUNCTION set_config TO PUBLIC')
+    })
+
+    await service.query(insertOrder)
+
+    const sql = `INSERT INTO ${schema}.events (event_type, payload) VALUES ('A', '{}') RETURNING id`
+    expect(await service.query(sql)).toHaveLength(1)
+  })
+
+  test("isn't left in a setting, where the caller of a SECURITY DEFINER function could read it", async () => {
+    const { service, insertOrder } = await startService()
+
+    await service.query(`BEGIN; ${insertOrder}; ${writeEvent}`)
+
+    expect(await service.query(`SELECT current_setting('outbox.lastval') AS value`)).toEqual([{ value: '' }])
+  })
+
   test("is hidden from users that can't write events", async () => {
     const { service, insertOrder } = await startService()
     const operator = await openSession(await rig.createUser('outbox_operator'))
@@ -198,6 +231,17 @@ describe('the headers of an event', () => {
       await expect(writeHeaders(headers)).rejects.toThrow(/headers_json_object|Invalid JSON|type json/)
     },
   )
+
+  test.runIf(!isMysql)('can be made optional again using the statement that doctor prints', async () => {
+    const altered = await rig.install()
+    await admin.query(`ALTER TABLE ${altered}.events ALTER headers SET NOT NULL`)
+    const { out } = await rig.cli(altered, ['doctor'])
+
+    await admin.query(/ALTER TABLE .*/.exec(out)?.[0] ?? '')
+
+    const sql = `INSERT INTO ${altered}.events (event_type, payload) VALUES ('A', '{}') RETURNING headers`
+    expect(await admin.query(sql)).toEqual([{ headers: null }])
+  })
 
   test.runIf(isMysql)("don't prevent its idempotency key from being locked if they are empty", async () => {
     const key = randomUUID()

@@ -3,7 +3,7 @@
 --
 -- Returns null if only the relay can encode the headers. This applies to escape sequences,
 -- characters outside printable ASCII, values that aren't strings, names that start with a digit and
--- headers that would be dropped.
+-- headers that would be renamed or dropped.
 CREATE FUNCTION outbox.header_attributes(p_headers TEXT)
 RETURNS TEXT
 DETERMINISTIC NO SQL
