@@ -28,7 +28,7 @@ describe('the metrics of the bundled handlers', () => {
     idleMetricNames = emitted.map(({ name }) => name)
 
     await rig.clients.execute(
-      `INSERT INTO outbox.events (event_type, payload, headers, destination) VALUES ('Made', '{}', '{"id": "x"}', 'topic')`,
+      `INSERT INTO outbox.events (event_type, payload, headers, destination) VALUES ('Made', '{}', '{"cookie": ["x"]}', 'topic')`,
     )
     // Simulate a transaction that started an hour ago.
     await rig.clients.execute(

@@ -83,7 +83,7 @@ describe('CloudWatch alarms', () => {
       const text = renderText(Properties.AlarmDescription)
 
       expect(text).toMatch(
-        /^Outbox orders: .+\. First command: .+\. Then see docs\/reference\/runbook\.md, section ".+"$/,
+        /^Outbox orders: .+\. First command: .+\. Then see docs\/operate\/runbook\.md, section ".+"$/,
       )
       expect(text).toContain(`section "${alarmCatalog[name].section}"`)
       expect(text).not.toMatch(/<(?!reference>)/)

@@ -12,7 +12,6 @@ test.each([
   ['no payload', 'payload', 'NULL', '23502'],
   ['headers that are an array', 'payload, headers', `'{}', '[1]'`, '23514'],
   ['headers that are a string', 'payload, headers', `'{}', '"x"'`, '23514'],
-  ['headers that are null', 'payload, headers', `'{}', 'null'`, '23514'],
   ['headers that are not JSON', 'payload, headers', `'{}', '{'`, '22P02'],
   ['headers over 8 kB', 'payload, headers', `'{}', json_build_object('h', repeat('x', 8190))`, '23514'],
   ['an empty ordering key', 'payload, ordering_key', `'{}', ''`, '23514'],

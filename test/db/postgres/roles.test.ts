@@ -29,7 +29,13 @@ const privilegesSql = `
    ORDER BY 1, 2`
 
 const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
-  outbox_writer: ['INSERT events', 'SELECT events.id', 'SELECT events.idempotency_key', 'call find_event_id'],
+  outbox_writer: [
+    'INSERT events',
+    'SELECT events.id',
+    'SELECT events.idempotency_key',
+    'call find_event_id',
+    'use writer_lastval',
+  ],
   outbox_relay: [
     'SELECT meta',
     'call claim',
@@ -39,7 +45,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'call settle',
     'call take_slot',
   ],
-  outbox_cleanup: ['SELECT meta', 'call cleanup', 'call cleanup_batch', 'call discard_failed', 'call record_pass'],
+  outbox_cleanup: ['SELECT meta', 'call cleanup_batch', 'call discard_failed', 'call record_pass'],
   outbox_monitor: [
     'SELECT meta',
     'SELECT routes',
@@ -93,7 +99,6 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
       'choose',
       'destination_mode',
       'discard_refused_rows',
-      'doctor',
       'erase',
       'erase_progress',
       'preview_erasure',

@@ -96,7 +96,8 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     }
     migrate = start('migrate')
     relay = start('relay')
-    await run(migrate)
+    // The stack's own outbox has the same installation name.
+    await run(start('migrate', { OUTBOX_TAKE_OVER_FROM: 'local' }))
   }, 600_000)
 
   afterAll(async () => {
