@@ -45,15 +45,19 @@ export function concealValues(error: unknown, parameters: Readonly<Record<string
 function concealIn(error: object, quotations: readonly string[]): void {
   hideProperties(error, VALUE_PROPERTIES)
   // Drizzle lists all values in its message.
-  removeQuotations(error, [`params: ${String(Reflect.get(error, 'params'))}`, ...quotations])
+  const allQuotations = [`params: ${String(Reflect.get(error, 'params'))}`, ...quotations]
 
   // SQLSTATE classes 22 and 23 are data exceptions and constraint violations.
   const canQuoteRow = STATE_PROPERTIES.some((name) => /^2[23]/.test(String(Reflect.get(error, name))))
   if (canQuoteRow) {
     hideProperties(error, ROW_PROPERTIES)
     // MikroORM appends the detail to the message.
-    removeQuotations(error, [`detail: ${String(Reflect.get(error, 'detail'))}`])
+    allQuotations.push(`detail: ${String(Reflect.get(error, 'detail'))}`)
   }
+
+  // Start with the longest because a quotation no longer matches once a shorter one inside it is hidden.
+  allQuotations.sort((a, b) => b.length - a.length)
+  removeQuotations(error, allQuotations)
 }
 
 function hideProperties(error: object, names: readonly string[]): void {
