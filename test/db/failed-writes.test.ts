@@ -291,7 +291,7 @@ const wrappers: [string, Library][] = isMysql ? [] : [['a wrapper', wrapper]]
 
 describe.each([...Object.entries(libraries), ...olderLibraries, ...wrappers])(
   'a running write with %s',
-  (name, library) => {
+  (_, library) => {
     const createUsedOutbox = async (schema?: string): Promise<Outbox<never>> => {
       const outbox = library.createOutbox({ schema })
       await library.transaction((tx) => outbox.write(tx, [])).catch(ignore)
@@ -352,17 +352,13 @@ describe.each([...Object.entries(libraries), ...olderLibraries, ...wrappers])(
       )
     })
 
-    // These send other statements before the insert, or queue it, which gives a rollback time to overtake it.
-    test.runIf(/wrapper|Kysely/.test(name)).for([0, 1, 2])(
-      'stores no event if a rollback overtakes a valid write after %i statements',
-      async (count) => {
-        const outbox = await createUsedOutbox()
+    test.for([0, 1, 2])('stores no event if a rollback overtakes a valid write after %i statements', async (count) => {
+      const outbox = await createUsedOutbox()
 
-        await overtake((tx) => outbox.write(tx, [buildEvent({ idempotencyKey: crypto.randomUUID() })]), count)
+      await overtake((tx) => outbox.write(tx, [buildEvent({ idempotencyKey: crypto.randomUUID() })]), count)
 
-        expect(await listStored()).toEqual(['change', 'event'])
-      },
-    )
+      expect(await listStored()).toEqual(['change', 'event'])
+    })
 
     test('makes the commit throw if it fails among concurrent writes', async () => {
       const outbox = await createUsedOutbox()
