@@ -13,17 +13,20 @@ export function checkNoDeployedServers(destinations: StackConfig['destinations']
     if (server !== undefined) {
       throwConfigError(
         `destinations.${name}`,
-        `would send your test events to ${server.hostname}. In a copy of the configuration, use a server on localhost, ` +
-          'or a container without TLS',
+        `would send your test events to ${server.hostname}. In a copy of the configuration, use a server on localhost ` +
+          'or in a container',
       )
     }
   }
 }
 
-/** A host name alone isn't enough because containers have other names too. They rarely use TLS, though. */
+/** Matches a container's name, which has no domain, and the domains that are reserved for development. */
+const DEVELOPMENT_HOST = /^[\w-]+$|\.(localhost|test|(docker|containers)\.internal)$/i
+
+/** Without TLS, a host name alone isn't enough because a development server can have any name or address. */
 function findDeployedServer(config: DestinationConfig): URL | undefined {
   const isDeployed = (url: URL, hasTls: boolean): boolean =>
-    hasTls ? !isLoopback(url) && !url.hostname.endsWith('.localhost') : /\.amazonaws\.com(\.cn)?$/i.test(url.hostname)
+    hasTls ? !isLoopback(url) && !DEVELOPMENT_HOST.test(url.hostname) : /\.amazonaws\.com(\.cn)?$/i.test(url.hostname)
 
   if (config.type === 'kafka') {
     const servers = splitServers(config.bootstrapServers).map((server) => new URL(`kafka://${server}`))

@@ -26,6 +26,8 @@ describe("a deployment's configuration file in the local stack", () => {
 
   it.each([
     [{ type: 'webhook', url: 'https://partner.example.com/hooks/token' }, 'partner.example.com'],
+    [{ type: 'webhook', url: 'https://hooks.corp.internal' }, 'hooks.corp.internal'],
+    [{ type: 'webhook', url: 'https://[2001:db8::1]' }, '[2001:db8::1]'],
     [{ type: 'webhook', url: 'http://shop.elb.amazonaws.com', allowHttp: true }, 'shop.elb.amazonaws.com'],
     [{ type: 'rabbitmq', url: 'amqps://broker.example.com', exchange: 'x', secretEnv: 'LOGIN' }, 'broker.example.com'],
     [{ type: 'kafka', bootstrapServers: 'localhost:9092,b.example.com:9096', topic: 't' }, 'b.example.com'],
@@ -42,6 +44,11 @@ describe("a deployment's configuration file in the local stack", () => {
   it.each([
     { type: 'webhook', url: 'https://localhost:8443' },
     { type: 'webhook', url: 'https://shop.localhost' },
+    { type: 'webhook', url: 'https://shop.test' },
+    { type: 'webhook', url: 'https://receiver:8443' },
+    { type: 'webhook', url: 'https://host.docker.internal:3000' },
+    { type: 'rabbitmq', url: 'amqps://rabbitmq', exchange: 'x', secretEnv: 'LOGIN' },
+    { type: 'kafka', bootstrapServers: 'kafka:9093', topic: 't' },
     { type: 'webhook', url: 'http://host.docker.internal:3000', allowHttp: true },
     { type: 'rabbitmq', url: 'amqp://rabbitmq', exchange: 'x', secretEnv: 'LOGIN' },
     { type: 'kafka', bootstrapServers: 'kafka:9092', tls: false, topic: 't' },
