@@ -90,12 +90,23 @@ export function readReason(reason: string | undefined): string {
 }
 
 /**
+ * An option that takes one value each time that it's specified. Unlike a variadic option, it doesn't take a stray
+ * argument as another value, so `discard --type OrderPaid order-42` fails instead of discarding the whole type.
+ */
+export class RepeatableOption extends Option {
+  constructor(flags: string, description: string) {
+    super(flags, description)
+    this.argParser((value, earlierValues: readonly string[] = []) => [...earlierValues, value])
+  }
+}
+
+/**
  * Rejects repeated single-value options because Commander would silently use the last value. Variadic options such as
  * `--id <id...>` can be repeated.
  */
 export function rejectRepeatedOptions(command: Command): void {
   for (const option of command.options) {
-    if (option.isBoolean() || option.variadic) {
+    if (option.isBoolean() || option.variadic || option instanceof RepeatableOption) {
       continue
     }
 

@@ -39,7 +39,7 @@ test('replay --destination queues events only for that destination', async () =>
 })
 
 describe('multiple types', () => {
-  test.each(['--type Placed --type Paid', '--type Paid Placed Paid'])(
+  test.each(['--type Placed --type Paid', '--type Paid --type Placed --type Paid'])(
     'are replayed in their original order with %s',
     async (types) => {
       const { out } = await outbox(`replay --destination bus ${types} --to reports --reason backfill`)
@@ -48,6 +48,12 @@ describe('multiple types', () => {
       expect(await readQueue()).toEqual(selectedIds.map((id) => ({ id, destination: 'reports' })))
     },
   )
+
+  test('are not selected by a stray argument after --type', async () => {
+    expect(await outbox('replay --type Paid order-1 --reason backfill')).toMatchObject({ code: 2 })
+
+    expect(await readQueue()).toEqual([])
+  })
 
   test('stay in order across the batches of a replay', async () => {
     const selection = { destination: 'bus', eventTypes: ['Paid', 'Placed'], untilMs: Date.now() + 60_000 }
