@@ -4,7 +4,7 @@ import type { SqlDatabase } from '../core/ports/index.js'
 import { excludeLaterChanges } from '../operations/actions/bound-filter.js'
 import { resolveFilter } from '../operations/input/event-ids.js'
 import { explainInvalidTime, parseTime } from '../operations/input/time.js'
-import { countQueued } from '../store/actions/actions.js'
+import { countQueued, findRenames } from '../store/actions/actions.js'
 import { readAuditedEventIds } from '../store/actions/audit-log.js'
 import { readOperatorPauses } from '../store/actions/pause.js'
 import { MAX_LISTED_ROWS, readEventsPage } from '../store/list/browse.js'
@@ -23,7 +23,11 @@ export async function listMatchingEvents(
 ): Promise<Calls['events']['answer']> {
   const resolved = await resolveView(database, schema, view)
   const search = { ...buildSearchFilter(view, resolved), order, limit, cursor, isQueuedOnly: view.isOpen }
-  return { ...resolved, ...(await readEventsPage(database, schema, search)) }
+
+  // A replay includes the events that a destination received under a former name, so its list must too.
+  const isReplayable = search.status === 'delivered' || search.status === 'discarded'
+  const renames = isReplayable ? await findRenames(database, schema, search.destination) : undefined
+  return { ...resolved, ...(await readEventsPage(database, schema, { ...search, renames })) }
 }
 
 export async function countMatchingEvents(

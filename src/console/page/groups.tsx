@@ -1,6 +1,7 @@
 import { formatDeliveryError } from '../../operations/format/text.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import type { QueuedGroup } from '../../store/list/queued-groups.js'
+import { toErrorFilter } from '../../store/shared/error-filter.js'
 import { eventsAddress } from './shared/address.js'
 import { Ago, State } from './shared/components.js'
 import { formatGroupedNumber, destinationLabel, showSpaces } from './shared/format.js'
@@ -34,7 +35,7 @@ export function Groups({ groups, filter }: { readonly groups: readonly QueuedGro
                     destination,
                     status,
                     ...(eventType !== null && { eventType, eventTypes: undefined }),
-                    errorCode: errorCode ?? filter.errorCode,
+                    errorCode: errorCode === null ? filter.errorCode : toErrorFilter(errorCode),
                   })}
                 >
                   {formatGroupedNumber(events)}

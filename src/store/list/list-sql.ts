@@ -11,6 +11,7 @@ import {
   type ListedTable,
   selectListedTables,
 } from './list-searches.js'
+import { buildRenameSql } from '../shared/renames.js'
 import { buildFilterConditions } from '../shared/search.js'
 
 type Parameters = Record<string, SqlParameter>
@@ -218,29 +219,37 @@ function buildEventMatchesQuery(
 /** Checks the columns of row `s` first, followed by the conditions that require a lookup. */
 export function buildMatchCondition(
   table: ListedTable,
-  { outbox, dialect, search, matchesAnyDelivery }: ListContext,
+  { outbox, dialect, search, matchesAnyDelivery, renames }: ListContext,
   parameters: Parameters,
   lookups: readonly string[] = [],
 ): string {
-  const { inQueue, inReceipts } = buildFilterConditions(search, parameters, dialect)
   if (table === 'queue') {
+    const { inQueue } = buildFilterConditions(search, parameters, dialect)
     return `CASE WHEN ${joinConditions(inQueue())} THEN ${joinConditions(lookups)} END`
   }
 
+  const { currentName, isAtDestination } = buildRenameSql(
+    { destination: search.destination, renames },
+    parameters,
+    dialect,
+  )
+  const { inReceipts } = buildFilterConditions({ ...search, destination: undefined }, parameters, dialect)
+  const ofLaterReceipt = (sql: string): string => sql.replaceAll(/\bs\./g, 'l.')
+
   // A receipt only gives the event's current status if there's no later receipt and the event hasn't been queued again.
   // If any delivery can match, an event is represented by its last matching receipt instead.
-  const isMatch = joinConditions([hasOutcome(search), ...inReceipts()])
+  const isMatch = joinConditions([hasOutcome(search), isAtDestination, ...inReceipts()])
   const isSuperseding =
     matchesAnyDelivery === true && search.status === 'delivered'
-      ? isMatch.replaceAll(/\bs\./g, 'l.')
+      ? ofLaterReceipt(isMatch)
       : "l.outcome IN ('delivered', 'discarded')"
   const isLatest = [
     dialect.notExists(`${outbox}.receipts l
       WHERE l.event_id = s.event_id
-        AND l.destination = s.destination
+        AND ${ofLaterReceipt(currentName)} = ${currentName}
         AND l.at > s.at
         AND ${isSuperseding}`),
-    dialect.notExists(`${outbox}.queue q WHERE q.event_id = s.event_id AND q.destination = s.destination`),
+    dialect.notExists(`${outbox}.queue q WHERE q.event_id = s.event_id AND q.destination = ${currentName}`),
   ]
   return `CASE WHEN ${isMatch} THEN ${joinConditions([...lookups, ...isLatest])} END`
 }

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from 'vitest'
 import type { CallName, Calls, Intent, View } from '../../../src/console/contract.js'
 import { handleCall } from '../../../src/console/handlers.js'
 import { countCardEvents, selectCardEvents } from '../../../src/console/page/card-selection.js'
+import { targetOfFormerName } from '../../../src/core/model/former-name.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { isPauseIntent } from '../../../src/operations/actions/catalog.js'
 import { readDatabaseNowMs } from '../../../src/store/monitor/doctor.js'
@@ -24,6 +25,8 @@ const outcomes = {
   delivered,
   failed,
   denied: { kind: 'failed', charge: true, errorCode: 'Denied', error: 'x' },
+  tooLarge: { kind: 'failed', charge: true, errorCode: 'TooLarge', error: 'x' },
+  payloadTooLarge: { kind: 'failed', charge: true, errorCode: 'PayloadTooLarge', error: 'x' },
   retrying: retryAfter(HOUR_MS),
 } as const
 
@@ -37,19 +40,41 @@ const step = fc.record({
 })
 type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never
 
-async function applyStep({ eventType, variant, count, outcome, action }: Step): Promise<void> {
+async function applyStep({ eventType, variant, count, outcome, action }: Step, destination: string): Promise<void> {
   await rig.write(eventType, variant === 'keyed' ? 'k' : null, count, {
     ...(variant === 'scheduled' && { inMs: HOUR_MS }),
     ...(variant === 'misspelled' && { destination: 'aa' }),
   })
 
-  const events = await rig.claim('a', { maxRows: count })
+  const events = await rig.claim(destination, { maxRows: count })
   if (events.length > 0) {
-    await rig.settle('a', events, outcomes[outcome])
+    await rig.settle(destination, events, outcomes[outcome])
   }
   if (action !== null) {
     await rig.act(action, { fromMs: 0 }, { maxRows: 1 })
   }
+}
+
+const configure = (destination: string) =>
+  rig.configure(
+    [destination, 'b', 'spare'],
+    [
+      { eventType: 'Single', to: destination },
+      { eventType: 'Both', to: [destination, 'b'] },
+    ],
+  )
+
+/** Renames "old" to "a" and moves its backlog, as a deployment does. Its receipts keep the former name. */
+async function renameDestination(): Promise<void> {
+  await configure('a')
+  await rig.act('reroute', { destination: 'old', to: 'a' })
+  await rig.query("UPDATE outbox.destinations SET target = $1 WHERE name = 'old'", [targetOfFormerName('queue', 'a')])
+}
+
+async function startOutage(code: string): Promise<void> {
+  await rig.write('Single')
+  const backoff = { openings: 0, durationMs: HOUR_MS, cause: 'unavailable', code, reason: 'x' } as const
+  await rig.settle('a', await rig.claim('a', { maxRows: 1 }), retryAfter(0, false), backoff)
 }
 
 /** A count that a page shows, and the action beside it. */
@@ -57,6 +82,8 @@ interface Offer {
   readonly intent: Intent
   readonly events: number
   readonly shownAtMs: number
+  /** True if the action's filter also matches blocked events that another card counts. It can't change those. */
+  readonly skipsOthers?: boolean
 }
 
 async function readCardOffers(): Promise<Offer[]> {
@@ -72,8 +99,9 @@ async function readCardOffers(): Promise<Offer[]> {
         return []
       }
       const target = intent.action === 'reroute' && { to: 'spare' }
+      const skipsOthers = diagnostic.cause === 'destination-down' && intent.action === 'send'
       const filter = { ...selectCardEvents(intent.filter, diagnostic, destinations), ...target }
-      return { intent: { action: intent.action, filter }, events, shownAtMs: nowMs }
+      return { intent: { action: intent.action, filter }, events, shownAtMs: nowMs, skipsOthers }
     })
   })
 }
@@ -106,20 +134,28 @@ const listFilter = fc.record(
 test("every card's and list's count equals its action's preview, even if events are written in between", async () => {
   const scenario = fc.record({
     steps: fc.array(step, { minLength: 6, maxLength: 12 }),
+    renamesAfterSteps: fc.option(fc.integer({ min: 1, max: 6 })),
+    outageCode: fc.constantFrom(null, 'X', 'Denied'),
     filter: listFilter,
     laterSteps: fc.array(step, { minLength: 1, maxLength: 3 }),
   })
   let comparedEvents = 0
 
-  const property = fc.asyncProperty(scenario, async ({ steps, filter, laterSteps }) => {
-    const routes = [
-      { eventType: 'Single', to: 'a' },
-      { eventType: 'Both', to: ['a', 'b'] },
-    ]
-    await rig.clear(['a', 'b', 'spare'], routes)
-    for (const earlierStep of steps) {
-      await applyStep(earlierStep)
+  const property = fc.asyncProperty(scenario, async ({ steps, renamesAfterSteps, outageCode, filter, laterSteps }) => {
+    await rig.clear(['spare'], [])
+    let destination = renamesAfterSteps === null ? 'a' : 'old'
+    await configure(destination)
+    for (const [index, earlierStep] of steps.entries()) {
+      await applyStep(earlierStep, destination)
+      if (index + 1 === renamesAfterSteps) {
+        await renameDestination()
+        destination = 'a'
+      }
     }
+    if (outageCode !== null) {
+      await startOutage(outageCode)
+    }
+
     // Rejected events get a card only when they're late.
     const { now } = rig.dialect
     await rig.query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(HOUR_MS)} WHERE due_at <= ${now}`)
@@ -132,16 +168,42 @@ test("every card's and list's count equals its action's preview, even if events 
       await rig.write(eventType, null, count, variant === 'scheduled' ? { inMs: HOUR_MS } : {})
     }
 
-    for (const { intent, events, shownAtMs } of offers) {
+    for (const { intent, events, shownAtMs, skipsOthers } of offers) {
       const preview = await call('preview', { ...intent, shownAtMs })
       // A replay's skipped events are queued again, so its list doesn't show them.
       const skipped = intent.action === 'replay' ? 0 : preview.skipped + preview.held
-      expect(preview.events + skipped, JSON.stringify(intent)).toBe(events)
+      expect(preview.events, JSON.stringify(intent)).toBeLessThanOrEqual(events)
+      if (skipsOthers !== true) {
+        expect(preview.events + skipped, JSON.stringify(intent)).toBe(events)
+      }
       comparedEvents += events
     }
   })
 
-  await fc.assert(property, { numRuns: 12, seed: Number(process.env['OUTBOX_SEED'] ?? 1) })
+  // Random steps rarely combine two size errors, deliveries under both names and failures during an outage.
+  const buildStep = (outcome: Step['outcome'], action: Step['action'] = null): Step => ({
+    eventType: 'Single',
+    variant: 'plain',
+    count: 2,
+    outcome,
+    action,
+  })
+  const example = {
+    steps: [
+      buildStep('delivered'),
+      buildStep('delivered', 'replay'),
+      buildStep('delivered'),
+      buildStep('failed', 'acknowledge'),
+      buildStep('tooLarge'),
+      buildStep('payloadTooLarge'),
+    ],
+    renamesAfterSteps: 1,
+    outageCode: 'X' as const,
+    filter: { destination: 'a' as const },
+    laterSteps: [],
+  }
+
+  await fc.assert(property, { examples: [[example]], numRuns: 12, seed: Number(process.env['OUTBOX_SEED'] ?? 1) })
   expect(comparedEvents).toBeGreaterThan(0)
 })
 

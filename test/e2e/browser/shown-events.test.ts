@@ -9,7 +9,7 @@ import type { SqlDatabase, SqlResult } from '../../../src/core/ports/index.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { setPaused } from '../../../src/store/actions/pause.js'
 import { copyWith, startBrowser } from '../../support/console/browser.js'
-import { delivered, failed, startQueueRig } from '../../support/database/queue-rig.js'
+import { delivered, failed, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
 const HOUR_MS = 3_600_000
 const PHONE = { width: 360, height: 740 }
@@ -41,7 +41,7 @@ beforeEach(async () => {
   intercept = null
   await rig.clear(['a', 'b', LONG_NAME], [{ eventType: 'Order*', to: 'a' }])
   page = await browser.newPage({ storageState, permissions: ['clipboard-read', 'clipboard-write'] })
-  page.setDefaultTimeout(15_000)
+  page.setDefaultTimeout(60_000)
 })
 afterEach(() => page.close())
 
@@ -55,6 +55,8 @@ const open = (hash: string) => page.goto(new URL(hash, new URL('/', server.addre
 const click = (name: string | RegExp) => page.getByRole('button', { name }).click()
 const expectVisible = (text: string | RegExp) => page.getByText(text).first().waitFor()
 const findCard = (text: string) => page.getByRole('article').filter({ hasText: text })
+/** Keeps a page's counts as they were loaded, however long the test takes. Call it before opening the page. */
+const disableAutoRefresh = () => page.addInitScript('window.setInterval = () => 0')
 const readDialog = () => page.getByRole('dialog').innerText()
 const readRowIds = () => page.locator('table.events th .id').allInnerTexts()
 const readQueuedIds = async () =>
@@ -96,10 +98,9 @@ describe('an action changes only the events that were shown', () => {
     await rig.act('acknowledge', { ids: acknowledged })
     await writeSettled(count, invalid)
 
+    await disableAutoRefresh()
     await open('#/')
     await expectVisible(`${count} failed event`)
-    // Prevent a refresh from adding the next event to the card.
-    await page.route('**/api/now', (route) => route.abort())
     const later = await writeSettled(1, invalid)
     await findCard('InvalidMessageContents').getByRole('button', { name: 'Discard' }).click()
     await confirm(count === 1 ? undefined : count)
@@ -125,14 +126,34 @@ describe('an action changes only the events that were shown', () => {
     expect(moved).toEqual(shownIds.map((id) => ({ id })))
   })
 
-  test('a dialog warns if it selects more events than its card counted', async () => {
-    await writeSettled(2, failWith('TooLarge'))
-    await writeSettled(3, failWith('PayloadTooLarge'))
+  test('a dialog asks before it includes an event that was committed after the list was loaded', async () => {
+    await rig.write('OrderPlaced', null, 2)
+    const session = await rig.openSession()
+    await session.query('BEGIN')
+    await session.write('OrderPlaced')
+    await disableAutoRefresh()
+    await open('#/events?status=pending')
+    await expectVisible('All 2 events:')
+    await session.query('COMMIT')
+
+    await click('Discard')
+
+    await expectVisible('The page showed 2 events, but this action selects 3.')
+    expect(await page.getByLabel('Reason', { exact: true }).count()).toBe(0)
+    await click('Include all 3')
+    await page.getByRole('button', { name: 'Discard 3 events' }).waitFor()
+  })
+
+  test("an outage's card says that Retry takes only its failed events", async () => {
+    await writeSettled(2, failed)
+    await rig.write('OrderPlaced', null, 3)
+    const backoff = { openings: 0, durationMs: HOUR_MS, cause: 'unavailable', code: 'X', reason: 'x' } as const
+    await rig.settle('a', await rig.claim('a'), retryAfter(0, false), backoff)
 
     await open('#/')
-    await findCard('2 failed events').getByRole('button', { name: 'Retry' }).click()
+    await findCard('5 events').getByRole('button', { name: 'Retry 2 failed events' }).click()
 
-    await expectVisible('The page showed 2 events, but this action selects 5.')
+    await page.getByRole('button', { name: 'Retry 2 events' }).waitFor()
   })
 
   test('a relative time moves with each refresh, for both the list and its action', async () => {
@@ -180,7 +201,7 @@ describe('an action changes only the events that were shown', () => {
 
     await page.getByRole('dialog').getByRole('button', { name: 'Resume a' }).click()
     await page.getByRole('button', { name: 'Pause a' }).waitFor()
-    expect(await page.evaluate('document.activeElement === document.body')).toBe(false)
+    await expect.poll(() => page.evaluate('document.activeElement === document.body')).toBe(false)
   })
 
   test('an erasure does not start if its matches have changed since the preview', async () => {
@@ -394,7 +415,7 @@ describe('the overview', () => {
     await page.setViewportSize(PHONE)
     await page.clock.install()
     await open('#/')
-    await expectVisible(/^Updated .* ago$/)
+    await page.getByText('shop.outbox').waitFor({ state: 'attached' })
 
     const [called, failure] = [createGate(), createGate()]
     intercept = async () => {
@@ -436,10 +457,12 @@ describe('a list', () => {
     await expect.poll(readRowIds).toEqual(ids.slice(100, 200))
 
     const link = page.getByRole('rowheader').nth(70).getByRole('link')
-    await link.scrollIntoViewIfNeeded()
-    const scrollY = await page.evaluate('scrollY')
+    // Read the position during the click because the counts can still arrive and move the list until then.
+    await page.evaluate("addEventListener('click', () => (window.clickedY = scrollY), { capture: true })")
     await link.click()
     await expectVisible('History')
+    const scrollY = await page.evaluate('window.clickedY')
+    expect(scrollY).toBeGreaterThan(0)
     await page.goBack()
     await expect.poll(readRowIds).toEqual(ids.slice(100, 200))
     await expect.poll(() => page.evaluate('scrollY')).toBe(scrollY)

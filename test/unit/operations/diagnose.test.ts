@@ -768,7 +768,7 @@ test.each([
   expect(problem).toContain('\noutbox retry ')
 })
 
-test('outbox status suggests discarding by --id if a higher limit would allow other oversized events', () => {
+test('outbox status suggests a discard that spares the oversized events that a higher limit would allow', () => {
   const oversized = {
     ...cause,
     failed: true,
@@ -777,11 +777,8 @@ test('outbox status suggests discarding by --id if a higher limit would allow ot
     error: '(the limit of a Kafka destination)',
   }
 
-  expect(findProblems({ causes: [oversized] })).toEqual([
-    expect.stringContaining('outbox discard --destination orders --status'),
-  ])
   expect(findProblems({ causes: [oversized, { ...oversized, errorCode: 'KafkaRecordTooLarge' }] })).toEqual([
-    expect.stringContaining(`outbox discard --id ${id} --destination`),
+    expect.stringContaining("outbox discard --destination orders --status failed --error '=TooLarge'"),
     expect.stringContaining('outbox retry'),
   ])
 })

@@ -13,6 +13,12 @@ interface Props {
   readonly widen: (intent: Intent, shown: Shown) => void
 }
 
+/**
+ * Returns whether an action selects more events than its card or list counted. For example, a transaction can commit
+ * older events after the page loads.
+ */
+export const exceedsShown = ({ events }: Props['preview'], shown: Shown): boolean => events > (shown.events ?? Infinity)
+
 /** Warns when an action's filter may match fewer or more events than the operator intends. */
 export function FilterWarnings({ intent, shown, preview, widen }: Props): JSX.Element {
   const { events, otherStatuses, filterForAll, acknowledged } = preview
@@ -27,13 +33,15 @@ export function FilterWarnings({ intent, shown, preview, widen }: Props): JSX.El
           matches the newest events. Times without a time zone are interpreted as UTC.
         </p>
       )}
-      {shown.events !== undefined && events > shown.events && (
+      {exceedsShown(preview, shown) && (
         <p class="error-banner">
           <strong>
-            The page showed {formatCountWithNoun(shown.events, 'event')}, but this action selects{' '}
+            The page showed {formatCountWithNoun(shown.events ?? 0, 'event')}, but this action selects{' '}
             {formatGroupedNumber(events)}.
           </strong>{' '}
-          Check the events below before you continue.
+          <button type="button" onClick={() => widen(intent, { ...shown, events })}>
+            Include all {formatGroupedNumber(events)}
+          </button>
         </p>
       )}
       {acknowledged > 0 && (
