@@ -96,7 +96,7 @@ export function readReason(reason: string | undefined): string {
 export class RepeatableOption extends Option {
   constructor(flags: string, description: string) {
     super(flags, description)
-    this.argParser((value, earlierValues: readonly string[] = []) => [...earlierValues, value])
+    this.argParser((value, earlierValues: readonly string[] | undefined) => [...(earlierValues ?? []), value])
   }
 }
 

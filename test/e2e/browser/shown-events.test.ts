@@ -153,7 +153,7 @@ describe('an action changes only the events that were shown', () => {
     await open('#/')
     await findCard('5 events').getByRole('button', { name: 'Retry 2 failed events' }).click()
 
-    await page.getByRole('button', { name: 'Retry 2 events' }).waitFor()
+    await expectVisible('Retry 2 events')
   })
 
   test('a relative time moves with each refresh, for both the list and its action', async () => {
