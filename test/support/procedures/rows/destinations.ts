@@ -165,6 +165,8 @@ export const destinationRows: readonly Row[] = [
           [/wait until `outbox status`/, waitForBacklog],
           // test/infra/removal.test.ts checks these changes to the stack.
           [/Move your alarms/, nothing],
+          // This shop has no consumer from addConsumer.
+          [/Wait until the queues/, nothing],
           [/Delete the `OutboxRelay` construct/, nothing],
           [/Run `cdk diff`/, () => (shop.isRelayRunning = false)],
           [/wait until its consumers/, () => (shop.consumer('stock').isRunning = true)],
