@@ -1,5 +1,5 @@
 import { wasAutocommitting, type queryIsInTransaction } from './mysql2-status.js'
-import { noTransaction } from './no-transaction.js'
+import { noTransaction } from '../../../store/shared/no-transaction.js'
 
 /** The members that identify `pg` and `mysql2` pools and connections. */
 interface PoolOrConnection {

@@ -5,7 +5,7 @@ import { MysqlDriver, PostgresDriver, type DatabaseConnection, type Driver, type
 import { processWide } from '../../../platform/process-wide.js'
 import type { WriteProgress } from '../../../store/shared/writing-port.js'
 import { watchKyselyConnection } from '../connections/block-until-rollback.js'
-import { noTransaction } from '../connections/no-transaction.js'
+import { noTransaction } from '../../../store/shared/no-transaction.js'
 
 /** Numbers every BEGIN and rollback, and keeps each connection's latest number. */
 const boundaries = processWide('kysely-boundaries', () => ({
