@@ -1,4 +1,4 @@
-import { ConfigurationError } from '../../../core/model/errors.js'
+import { ConfigurationError } from '../../core/model/errors.js'
 
 /**
  * Creates the error for a missing transaction, without which an event or inbox record could commit separately from your
