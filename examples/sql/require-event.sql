@@ -16,6 +16,7 @@ SET enable_sort = off
 AS $$
 DECLARE
   -- EDIT the column that contains the aggregate ID.
+  -- PostgreSQL prints a uuid column in lowercase, so convert uppercase UUIDs before you write them in an event.
   expected_id text := COALESCE(NEW.id, OLD.id);
   problem text;
 BEGIN
@@ -25,6 +26,7 @@ BEGIN
     RETURN NULL;
   END IF;
   -- An event from this transaction has the start time of the transaction, which is now().
+  -- Do not set created_at yourself. For outbox adopt, specify --map created_at=NULL and map aggregate_id.
   IF now() = (
     -- EDIT the schema if yours is not named outbox.
     SELECT created_at FROM outbox.events
@@ -58,6 +60,7 @@ DROP TRIGGER IF EXISTS require_event ON orders;
 
 CREATE CONSTRAINT TRIGGER require_event
 -- EDIT this list to contain the same columns as the lists in the function.
+-- Remove any operation that needs no event.
 AFTER INSERT OR DELETE OR UPDATE OF id, status ON orders
 DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
 WHEN (current_setting('app.require_event', true) IS DISTINCT FROM 'off')
