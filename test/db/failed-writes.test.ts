@@ -12,6 +12,7 @@ import * as onKysely from '../../src/client/drivers/kysely.js'
 import * as onMysql2 from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import * as onSql from '../../src/client/drivers/sql.js'
+import { writesEvents } from '../../src/db/data-api/writes-events.js'
 import { FAILED_WRITE } from '../../src/store/shared/failed-write.js'
 import { isMysql } from '../support/database/engine.js'
 import { EXISTING_KEY, PlanDatabase } from '../support/library/database.js'
@@ -286,10 +287,8 @@ const wrapper: Library = {
     return { write: (tx, events) => outbox.write(wrap(tx), events) }
   },
 }
-// On MySQL, a wrapper's commit can't be prevented.
-const wrappers: [string, Library][] = isMysql ? [] : [['a wrapper', wrapper]]
 
-describe.each([...Object.entries(libraries), ...olderLibraries, ...wrappers])(
+describe.each([...Object.entries(libraries), ...olderLibraries, ['a wrapper', wrapper] as const])(
   'a running write with %s',
   (_, library) => {
     const createUsedOutbox = async (schema?: string): Promise<Outbox<never>> => {
@@ -360,15 +359,19 @@ describe.each([...Object.entries(libraries), ...olderLibraries, ...wrappers])(
       expect(await listStored()).toEqual(['change', 'event'])
     })
 
-    test('makes the commit throw if it fails among concurrent writes', async () => {
-      const outbox = await createUsedOutbox()
-      const events = [buildEvent(), buildEvent({ idempotencyKey: EXISTING_KEY }), buildEvent()]
+    // On MySQL, a wrapper's commit can't be prevented.
+    test.skipIf(isMysql && library === wrapper)(
+      'makes the commit throw if it fails among concurrent writes',
+      async () => {
+        const outbox = await createUsedOutbox()
+        const events = [buildEvent(), buildEvent({ idempotencyKey: EXISTING_KEY }), buildEvent()]
 
-      const result = library.transaction((tx) => Promise.allSettled(events.map((event) => outbox.write(tx, [event]))))
+        const result = library.transaction((tx) => Promise.allSettled(events.map((event) => outbox.write(tx, [event]))))
 
-      expect(await result.catch(printError)).toContain(FAILED_WRITE)
-      expect(await listStored()).toEqual([])
-    })
+        expect(await result.catch(printError)).toContain(FAILED_WRITE)
+        expect(await listStored()).toEqual([])
+      },
+    )
 
     test('leaves the connection as it was after concurrent writes', async () => {
       const outbox = await createUsedOutbox()
@@ -470,6 +473,24 @@ describe('a wrapper that hides its connection', () => {
     expect(await listStored()).toEqual([])
   })
 
+  test('stores no event if its statements wait until after the rollback', async () => {
+    const outbox = onSql.createOutbox()
+    await inTransaction((tx) => outbox.write(wrap(tx), []))
+    const connection = await connect()
+    onTestFinished(() => connection.release())
+    const query = async (sql: string, values: unknown[]) => {
+      if (writesEvents(sql)) {
+        await connection.query('ROLLBACK')
+      }
+      return connection.query(sql, values)
+    }
+
+    await connection.query('BEGIN')
+
+    await expect(outbox.write({ query }, [buildEvent()])).rejects.toThrow(/transaction ended|not an open transaction/)
+    expect(await listStored()).toEqual([])
+  })
+
   test('is accepted in a transaction, both before and after its first change', async () => {
     await inTransaction(async (tx) => {
       await onSql.createOutbox().write(wrap(tx), [buildEvent()])
@@ -477,6 +498,12 @@ describe('a wrapper that hides its connection', () => {
     })
 
     expect(await listStored()).toEqual(['event', 'event'])
+  })
+
+  test.runIf(isMysql)("explains the fix if the outbox doesn't have the procedure that it needs", async () => {
+    const result = inTransaction((tx) => onSql.createOutbox({ schema: 'mysql' }).write(wrap(tx), [buildEvent()]))
+
+    await expect(result).rejects.toMatchObject({ setting: 'schema', message: expect.stringContaining('migrate') })
   })
 
   test.runIf(!isMysql)('fails the commit if query_timeout drops the statements of a write', async () => {

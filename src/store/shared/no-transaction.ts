@@ -1,5 +1,8 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 
+export const TRANSACTION_ADVICE =
+  "pass your library's transaction object while it is still open, not a pool, repository or global manager"
+
 /**
  * Creates the error for a missing transaction, without which an event or inbox record could commit separately from your
  * data.

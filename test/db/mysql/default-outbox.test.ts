@@ -5,6 +5,7 @@ import { describe, expect, inject, onTestFinished, test } from 'vitest'
 import * as onDataApi from '../../../src/client/drivers/data-api.js'
 import * as onDrizzle from '../../../src/client/drivers/drizzle.js'
 import { createOutbox } from '../../../src/client/drivers/mysql2.js'
+import * as onSql from '../../../src/client/drivers/sql.js'
 import { runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 
@@ -92,6 +93,13 @@ describe("a default writer refuses another database's outbox if its database has
     const transaction = database.transaction((tx) => onDataApi.createOutbox().write(tx, [createEvent()]))
 
     await expect(transaction).rejects.toMatchObject(refusal)
+  })
+
+  test('through a wrapper', async () => {
+    const connection = await begin(staging)
+    const query = (sql: string, values: unknown[]) => connection.query(sql, values)
+
+    await expect(onSql.createOutbox().write({ query }, [createEvent()])).rejects.toMatchObject(refusal)
   })
 
   test('through a library that wraps errors', async () => {

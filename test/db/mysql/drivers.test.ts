@@ -59,6 +59,9 @@ const anyDriver = (database: Pool) => queryDriver(mysql2Driver(database), [datab
 describeDriver('anything with query(sql, parameters), on MySQL', asRoot, anyDriver(pool), {
   rowOptions: {
     ...buildDriverVariants(changedPools, anyDriver),
+    'a wrapper that prepares its statements': queryDriver(mysql2Driver(pool), [], (tx) => ({
+      query: (sql, values) => (tx as unknown as Connection).execute(sql, values as string[]),
+    })),
     'a wrapper that returns the rows': queryDriver(mysql2Driver(pool), [], (tx) => ({
       query: async (sql, values) => ((await tx.query(sql, values)) as unknown[])[0],
     })),

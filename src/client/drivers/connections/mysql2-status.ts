@@ -71,7 +71,7 @@ export function wasAutocommitting(connection: unknown): boolean {
   return serverStatus !== undefined && !isOpen(serverStatus)
 }
 
-export const isOpen = (serverStatus: number): boolean => (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT
+const isOpen = (serverStatus: number): boolean => (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT
 
 /** Works like `isInTransaction`, but always takes a round trip. */
 export async function queryIsInTransaction(tx: Connection): Promise<boolean> {
