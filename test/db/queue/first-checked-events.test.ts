@@ -4,6 +4,7 @@ import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { ExpectedConsumers } from '../../../src/core/model/expected-consumers.js'
 import { checkConsumers } from '../../../src/core/optional/consumer-checks.js'
 import { countMissedEvents, inspectConsumers } from '../../../src/core/optional/consumer-scan.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { systemClock, systemRandom } from '../../../src/platform/system-clock.js'
 import { declareConsumers } from '../../../src/operations/install/declare-consumers.js'
 import { writeConsumerDeclaration } from '../../../src/store/monitor/consumer-store.js'
@@ -13,10 +14,11 @@ import { delivered, startQueueRig } from '../../support/database/queue-rig.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 const rig = await startQueueRig('first_checked_events')
+const database = rig.executor as SqlDatabase
 
 const declare = (consumers: ExpectedConsumers['consumers'], installation = 'shop') =>
   declareConsumers(
-    { database: rig.executor, schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) },
+    { database, schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) },
     installation,
     { consumers, afterSeconds: 3600 },
   )

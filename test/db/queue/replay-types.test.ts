@@ -1,6 +1,7 @@
 // Tests the commands that repair or backfill one consumer.
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { executeInBatches } from '../../../src/operations/actions/batches.js'
 import { runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { delivered, startQueueRig } from '../../support/database/queue-rig.js'
@@ -59,7 +60,7 @@ describe('multiple types', () => {
     const selection = { destination: 'bus', eventTypes: ['Paid', 'Placed'], untilMs: Date.now() + 60_000 }
 
     await executeInBatches(
-      rig.executor,
+      rig.executor as SqlDatabase,
       'outbox',
       { action: 'replay', filter: { ...selection, to: 'reports', replayId: randomUUID() } },
       { actor: 'test', reason: 'test' },
