@@ -200,9 +200,10 @@ describe('a commit that gets no response', () => {
 
   test('is reported as ambiguous if the transaction wrote no events', async () => {
     service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
-    await expect(service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }))).rejects.toMatchObject({
-      kind: 'ambiguous',
-    })
+
+    const result = service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }), { maxAttempts: 3 })
+
+    await expect(result).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(listCalls().filter((call) => call === 'BeginTransaction')).toHaveLength(1)
   })
 })
