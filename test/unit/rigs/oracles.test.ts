@@ -288,6 +288,10 @@ describe('the checks after a chaos run', () => {
     expect(figures.effectsOutOfOrder).toBe(overtaking.length)
   })
 
+  it('accept an event that was skipped because its replay was processed first', () => {
+    expect(judgeRun({ applied: without(good.applied, 'a at queue ') }).violations).toEqual([])
+  })
+
   it('do not require a dead-lettered message in a scenario without consumer faults', () => {
     expect(judgeRun({ scenario: scenarios.destinations, deadLetters: 0 }).violations).toEqual([])
   })

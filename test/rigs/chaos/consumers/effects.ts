@@ -12,18 +12,24 @@ export interface QueuedMessage {
 
 export const effectName = (entry: string, replayId: string): string => `${entry} ${replayId}`
 
+const toOriginalEffect = (effect: string): string => effectName(effect.slice(0, effect.lastIndexOf(' ')), '')
+
 /**
- * Checks that each delivered event takes effect once per destination, plus once per replay with `again`. The
- * dead-letter queues are already redriven, so a missing effect can't be waiting in a queue.
+ * Checks that each delivered event takes effect once per destination, plus once per replay with `again`. A replay that
+ * overtakes its original replaces it. The dead-letter queues are already redriven, so a missing effect can't be waiting
+ * in a queue.
  */
 export function wrongEffects({ messages, applied }: Evidence): readonly string[] {
   const effects = new Set(messages.map(({ effect }) => effect))
+  const recordedOriginals = new Set([...applied.keys()].map(toOriginalEffect))
+
   return [...new Set([...effects, ...applied.keys()])].flatMap((effect) => {
     const times = applied.get(effect) ?? 0
     if (!effects.has(effect)) {
       return [`inbox: event ${effect} took effect without a delivery`]
     }
-    return times === 1 ? [] : [`inbox: event ${effect} took effect ${times} times`]
+    const isReplaced = times === 0 && recordedOriginals.has(effect)
+    return times === 1 || isReplaced ? [] : [`inbox: event ${effect} took effect ${times} times`]
   })
 }
 
