@@ -1,7 +1,7 @@
 // The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade step.
 // After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
-import { canUndoFailedWrite } from './limits.js'
+import { canUndoFailedWrite, hadUnseenDeadlock } from './limits.js'
 import { hasControlStep } from './plans.js'
 import type { Call } from './player.js'
 
@@ -30,8 +30,14 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
   'a redelivery fails after a half commit': ([first]) =>
     first?.error !== undefined && first.attempts.some(({ hasEndedEarly }) => hasEndedEarly),
 
+  'that includes an inbox.once that MySQL autocommitted after a deadlock': ([first]) =>
+    first !== undefined && hadUnseenDeadlock(first) && first.stored.some((mark) => mark.startsWith('record of')),
+
   'createRdsDataClient() fails the commit of an aborted transaction': ([first]) =>
     first?.driver.throttler !== undefined && first.error === undefined && first.stored.length === 0,
+
+  'createRdsDataClient() rejects the statements after a deadlock, which MySQL would autocommit': ([first]) =>
+    first?.driver.throttler !== undefined && hadUnseenDeadlock(first),
 
   "a handler's returned error counts as thrown": ([first]) =>
     first?.trouble.kind === 'caller throws' && first.trouble.returnsError && first.plan.role === 'consumer',

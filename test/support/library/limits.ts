@@ -68,6 +68,14 @@ export const limits: readonly Limit[] = [
   },
   {
     description:
+      'That includes the record of an inbox.once. If its effect then fails, the event is partly handled, and ' +
+      'redeliveries fail.',
+    appliesTo: (first, attempts) =>
+      hadUnseenDeadlock(first) && attempts.some(({ errors }) => errors.some(isPartlyHandledError)),
+    waives: ['no failure without a cause'],
+  },
+  {
+    description:
       'Only /data-api can refuse a statement that ends the transaction, and a service can still call tx.commit(). ' +
       'The steps before a commit stay stored if a later one fails.',
     appliesTo: ({ driver, plan }, attempts) =>
@@ -106,6 +114,8 @@ export const limits: readonly Limit[] = [
     waives: ['the next transactions commit'],
   },
 ]
+
+const isPartlyHandledError = (error: unknown): boolean => (error as { code?: unknown }).code === 'PartlyHandled'
 
 /** Our own `pg` service closes a connection whose rollback fails. */
 function hasDroppedEndInService({ plan, driver, lockWait }: Call): boolean {
