@@ -36,6 +36,20 @@ const stopSignal: Terminal['stopSignal'] = (options = {}) => {
   return controller.signal
 }
 
+function warnIfKilled(text: string): void {
+  if (stop !== undefined) {
+    return
+  }
+
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    process.once(signal, () => {
+      process.stderr.write(text)
+      // The signal has no listener anymore, so repeating it terminates the process.
+      process.kill(process.pid, signal)
+    })
+  }
+}
+
 async function stopWithParent(controller: AbortController): Promise<void> {
   const { parentExited } = await import('../local/parent-process.js')
   await parentExited()
@@ -114,6 +128,7 @@ export async function startCli(): Promise<void> {
     outWidth: process.stdout.columns,
     errWidth: process.stderr.columns,
     stopSignal,
+    warnIfKilled,
   })
   afterCommand?.()
 }

@@ -33,6 +33,8 @@ export interface Terminal {
     readonly endsByItself?: boolean
     readonly changesData?: boolean
   }) => AbortSignal
+  /** Prints a message if Ctrl-C or SIGTERM terminates the process. Does nothing if the command has a stop signal. */
+  readonly warnIfKilled?: (text: string) => void
 }
 
 /** Returns a terminal that wraps the `outbox: ` messages on stderr. Logs and progress don't have this prefix. */
