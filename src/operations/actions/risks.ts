@@ -111,7 +111,7 @@ export function findDiscardRisk({ filter, hasPending, hasMultipleQueues }: Selec
 }
 
 export function findReplayRisk({ filter, events, hasOrderingKeys }: Selection): string | null {
-  const consumers = filter.again === true ? 'all consumers' : 'consumers without an inbox'
+  const consumers = filter.again === true ? 'even consumers with an inbox' : 'consumers without an inbox'
   return joinRisks(
     hasOrderingKeys && 'replayed events arrive after any newer events with the same key',
     filter.status !== 'discarded' && `${consumers} process an event twice if they already received it`,

@@ -100,7 +100,7 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['replay', 'a delivered event if destination b is Debezium', { again: true, to: 'b' }, /Debezium.*fail/],
   ['replay', 'a delivered event if destination b is Debezium', { again: true }, /are duplicated$/],
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
-  ['replay', 'a delivered event without a key', { again: true }, /^all consumers.*twice.*handlers write/],
+  ['replay', 'a delivered event without a key', { again: true }, /^even .* with an inbox.*twice.*handlers write/],
   ['replay', 'a discarded event', { status: 'discarded' }, /after any newer events with the same key$/],
 ])('a dry run of outbox %s warns of a risk for %s with the filter %j', async (action, setup, filter, risk) => {
   expect(await previewRisk(action, setup, filter)).toMatch(risk)

@@ -171,11 +171,11 @@ test('the Replay dialog warns that every subscriber gets the replay for a bus bu
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 })
 
-test('selecting "process all events again" for a replay warns that all consumers process events twice', async () => {
+test('selecting "process all events again" for a replay warns that an inbox no longer skips them', async () => {
   await open('#/events?status=delivered&destination=bus')
   await page.getByRole('button', { name: 'Replay…' }).click()
   await page.getByLabel('Reason', { exact: true }).waitFor()
-  const warning = page.getByText('all consumers process an event twice')
+  const warning = page.getByText('even consumers with an inbox process an event twice')
   expect(await warning.count()).toBe(0)
 
   await page.getByLabel('process all events again').check()
@@ -364,7 +364,7 @@ test('the CLI command in the Replay dialog finishes a stopped replay without dup
   await tab.getByRole('button', { name: 'Replay…' }).click()
 
   await tab.getByLabel('process all events again').check()
-  await tab.getByText('all consumers process an event twice').waitFor()
+  await tab.getByText('even consumers with an inbox process an event twice').waitFor()
   await tab.getByLabel('Reason', { exact: true }).fill('uncredited')
   await tab.getByLabel('Type 1001 to confirm').fill('1001')
 
