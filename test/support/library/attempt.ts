@@ -69,6 +69,8 @@ export class Attempt {
   hasReachedLock = false
   /** Whether the caller has ended the transaction itself. */
   hasEndedEarly = false
+  /** Whether the effect of an `inbox.once` has failed. */
+  hasFailedEffect = false
 
   /** The innermost open transaction. */
   #tx: unknown
@@ -295,7 +297,9 @@ export class Attempt {
     const { handled } = await this.game.driver.inbox.once(this.#tx, `${event}/${this.game.id}`, () => {
       this.kept.push(mark)
       this.#runningEvents.add(event)
-      return this.#runSteps(steps).finally(() => this.#runningEvents.delete(event))
+      const effect = this.#runSteps(steps).finally(() => this.#runningEvents.delete(event))
+      effect.catch(() => (this.hasFailedEffect = true))
+      return effect
     })
 
     if (handled !== isNew && !hadDeadlock) {

@@ -10,7 +10,7 @@ const RELEASE: ReleasedCommit = 'c23bd736'
 /** Each entry receives a plan's calls on the release. */
 const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => boolean>> = {
   'a failed write makes the commit fail, unless it was rolled back to a savepoint': (calls) =>
-    listAttempts(calls).some(({ hasFailedWrite }) => hasFailedWrite),
+    listAttempts(calls).some(({ hasFailedWrite, writes }) => hasFailedWrite || writes.hasFailedDuplicate),
 
   "/data-api can't always undo that with a savepoint, and the extra statement can time out": (calls) =>
     calls.some(
@@ -30,14 +30,14 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
   'a redelivery fails after a half commit': ([first]) =>
     first?.error !== undefined && first.attempts.some(({ hasEndedEarly }) => hasEndedEarly),
 
-  'that includes an inbox.once that MySQL autocommitted after a deadlock': ([first]) =>
-    first !== undefined && hadUnseenDeadlock(first) && first.stored.some((mark) => mark.startsWith('record of')),
+  'if its effect fails, inbox.once looks for a half commit, and that statement can meet the fault too': ([first]) =>
+    first?.trouble.kind !== 'none' && first?.attempts[0]?.hasFailedEffect === true,
 
   'createRdsDataClient() fails the commit of an aborted transaction': ([first]) =>
     first?.driver.throttler !== undefined && first.error === undefined && first.stored.length === 0,
 
-  'createRdsDataClient() rejects the statements after a deadlock, which MySQL would autocommit': ([first]) =>
-    first?.driver.throttler !== undefined && hadUnseenDeadlock(first),
+  'createRdsDataClient() also fails after a lost response, or a deadlock on MySQL': ([first]) =>
+    first?.driver.throttler !== undefined && (first.trouble.kind === 'lost call' || hadUnseenDeadlock(first)),
 
   "a handler's returned error counts as thrown": ([first]) =>
     first?.trouble.kind === 'caller throws' && first.trouble.returnsError && first.plan.role === 'consumer',

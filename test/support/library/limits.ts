@@ -83,6 +83,14 @@ export const limits: readonly Limit[] = [
     waives: ['all or nothing', 'an error stores nothing', 'no failure without a cause'],
   },
   {
+    description: "A write after a service's tx.commit() fails. If the service catches that error, the commit stands.",
+    appliesTo: ({ driver, plan }, attempts) =>
+      driver.name === '/data-api' &&
+      callsCommit(plan) &&
+      attempts.some(({ hasEndedEarly, hasFailedWrite }) => hasEndedEarly && hasFailedWrite),
+    waives: ['a commit stores everything'],
+  },
+  {
     description:
       "A handler's ROLLBACK also removes the record of its event. Every delivery fails, and the statements after " +
       'the ROLLBACK autocommit each time. With /data-api, the ROLLBACK is refused instead.',
