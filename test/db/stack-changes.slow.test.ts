@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { createOutbox } from '../../src/client/drivers/data-api.js'
 import { deadlineAfter } from '../../src/platform/deadline.js'
-import { usingDatabase } from '../../src/db/open-database.js'
+import { usingDatabase } from '../../src/db/using-database.js'
 import { systemClock } from '../../src/platform/system-clock.js'
 import { installServiceUser, loginName } from '../../src/operations/install/service-user.js'
 import { generatePassword } from '../../src/secrets/login.js'

@@ -82,3 +82,22 @@ it("importing the /run entry point doesn't load Node.js's fetch client", async (
   expect(stdout).toContain('NativeModule stream')
   expect(stdout).not.toContain('undici')
 })
+
+const CLI = 'dist/esm/bin/outbox.js'
+const START_STACK = `import { startLocalStack } from 'aurora-outbox-relay/local'
+  await (await startLocalStack({ port: 0, relays: 0 })).stop()`
+
+it.each([
+  { name: 'outbox --help', args: [CLI, '--help'], loadedPackage: 'commander' },
+  { name: 'starting the local stack', args: ['--input-type=module', '--eval', START_STACK], loadedPackage: 'pg' },
+])("$name doesn't load the AWS SDK", async ({ args, loadedPackage }) => {
+  const tempDir = await createTmpdir()
+  onTestFinished(() => tempDir.remove())
+  const logFile = path.join(tempDir.directory, 'modules')
+
+  await promisify(execFile)(process.execPath, [recordModules(logFile), ...args])
+
+  const urls = readFileSync(logFile, 'utf8').split('\n')
+  expect(urls).toContainEqual(expect.stringContaining(`/node_modules/${loadedPackage}/`))
+  expect(urls.filter((url) => url.includes('/@aws-sdk/'))).toEqual([])
+})

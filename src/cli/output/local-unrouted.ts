@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { SqlDatabase } from '../../core/ports/index.js'
-import { usingDatabase } from '../../db/open-database.js'
+import { usingDatabase } from '../../db/using-database.js'
 import type { LocalStackDescription } from '../../local/stack.js'
 import { readDeliveryState } from '../../operations/diagnostics/delivery-state.js'
 import { diagnose } from '../../operations/diagnostics/diagnose.js'

@@ -1,6 +1,4 @@
 import type { ConsoleContext } from '../../console/handlers.js'
-import { serveConsole } from '../../console/router.js'
-import { openDatabase } from '../../db/open-database.js'
 import { toDatabaseOptions } from '../shared/database-options.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 import type { LocalStackDescription } from '../setup/contract.js'
@@ -11,11 +9,35 @@ export interface LocalConsole {
   stop(): Promise<void>
 }
 
-/** Serves the equivalent of `outbox console --write` for the stack's outbox to anyone on this machine. */
+/**
+ * Serves the equivalent of `outbox console --write` for the stack's outbox to anyone on this machine. It loads on the
+ * first request because most tests never open it.
+ */
 export function createLocalConsole(
   stack: LocalStackDescription,
   afterChange?: ConsoleContext['afterChange'],
 ): LocalConsole {
+  let loading: Promise<LocalConsole> | undefined
+  return {
+    async handle(request) {
+      loading ??= loadConsole(stack, afterChange)
+      return (await loading).handle(request)
+    },
+    async stop() {
+      // A failure to load was reported to the request, and mustn't prevent the rest of the stack from stopping.
+      const loadedConsole = await loading?.catch(() => undefined)
+      await loadedConsole?.stop()
+    },
+  }
+}
+
+async function loadConsole(
+  stack: LocalStackDescription,
+  afterChange: ConsoleContext['afterChange'],
+): Promise<LocalConsole> {
+  const { serveConsole } = await import('../../console/router.js')
+  const { openDatabase } = await import('../../db/open-database.js')
+
   const { database: databaseName, schema } = stack
   const database = openDatabase(toDatabaseOptions(stack))
 

@@ -1,7 +1,7 @@
 import type { Backlog } from '../../core/model/backlog.js'
 import { userName, userRoles, type UserRole } from '../../core/model/database-user.js'
 import type { SqlDatabase, SqlExecutor, SqlRow } from '../../core/ports/index.js'
-import { usingDatabase } from '../../db/open-database.js'
+import { usingDatabase } from '../../db/using-database.js'
 import { toDatabaseOptions } from '../shared/database-options.js'
 import { generatePassword } from '../../secrets/login.js'
 import type { UserSecrets } from '../../secrets/user-secrets.js'

@@ -1,3 +1,6 @@
+/** The default shutdown timeout. It ends before ECS and Kubernetes kill the process, 30 seconds after SIGTERM. */
+export const DEFAULT_GRACE_SECONDS = 25
+
 /** A log entry. Additional fields depend on `logId` and never contain payloads or secrets. */
 export interface RelayLogEntry {
   /** The severity. */

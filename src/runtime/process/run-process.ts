@@ -9,13 +9,11 @@ import { systemClock } from '../../platform/system-clock.js'
 import { withinTimeout } from '../../platform/timeout.js'
 import { withoutInstrumentation } from '../../telemetry/tracing/api.js'
 import { createStallLogger } from '../job.js'
-import type { ProcessOptions, RunRelayResult } from './contract.js'
+import { DEFAULT_GRACE_SECONDS, type ProcessOptions, type RunRelayResult } from './contract.js'
 import { type HttpReply, type HttpServer, metricsReply, serveHttp } from './http-server.js'
 import { ProcessJobs } from './jobs.js'
 import { ProcessTelemetry } from './telemetry.js'
 
-/** The default shutdown timeout. It ends before ECS and Kubernetes kill the process, 30 seconds after SIGTERM. */
-export const DEFAULT_GRACE_SECONDS = 25
 const MONITOR_INTERVAL_MS = 30_000
 const CLEANUP_INTERVAL_MS = 300_000
 /** The delay after a failed relay run. Database calls have their own backoff. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { usingDatabase } from '../../../src/db/open-database.js'
+import { usingDatabase } from '../../../src/db/using-database.js'
 import { systemClock } from '../../../src/platform/system-clock.js'
 import { verifyDatabase } from '../../../src/operations/verify/verify-database.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'

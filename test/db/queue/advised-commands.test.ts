@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { handleCall } from '../../../src/console/handlers.js'
-import { usingDatabase } from '../../../src/db/open-database.js'
+import { usingDatabase } from '../../../src/db/using-database.js'
 import type { CallName } from '../../../src/console/contract.js'
 import { runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { blocksBelow } from '../../support/commands/manual-steps.js'
