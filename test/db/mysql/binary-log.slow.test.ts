@@ -76,7 +76,7 @@ describe('with a Debezium destination', () => {
 
   it('the monitor and migration warn if binlog-ignore-db includes an existing outbox schema', async () => {
     const context = migrationContext(url, 'ignored')
-    await install(context)
+    await install(context, undefined, 'ignored')
     await rig.query(`INSERT INTO ignored.destinations (name, target) VALUES ('cdc', 'debezium:orders')`)
     await rig.query(`CREATE USER watcher IDENTIFIED BY 'any' DEFAULT ROLE outbox_monitor`)
     const { database } = migrationContext(server.url('').replace('root:', 'watcher:'), 'ignored')
@@ -85,7 +85,7 @@ describe('with a Debezium destination', () => {
       expect.stringContaining('binlog-ignore-db'),
     ])
     expect(await createDebeziumStore(database, 'outbox').logProblems()).toEqual([])
-    expect((await install(context, destinations)).warnings).toEqual([
+    expect((await install(context, destinations, 'ignored')).warnings).toEqual([
       expect.stringContaining('binlog-ignore-db is other,ignored'),
       expect.stringContaining('sync_binlog is 0'),
     ])
