@@ -10,7 +10,7 @@ import { openDatabase } from '../../../src/db/open-database.js'
 import { isPauseIntent } from '../../../src/operations/actions/catalog.js'
 import { readDatabaseNowMs } from '../../../src/store/monitor/doctor.js'
 import type { EventFilter } from '../../../src/store/shared/engine-port.js'
-import { delivered, failed, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
+import { delivered, failed, retryAfter, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('console_counts')
 const database = openDatabase({ kind: 'direct', url: rig.url })
@@ -46,9 +46,12 @@ async function applyStep({ eventType, variant, count, outcome, action }: Step, d
     ...(variant === 'misspelled' && { destination: 'aa' }),
   })
 
+  // Like a relay, record an error only on a key's first event, and release its later events.
   const events = await rig.claim(destination, { maxRows: count })
+  const [, ...laterOfKey] = outcome === 'delivered' ? [] : events.filter(({ orderingKey }) => orderingKey !== null)
   if (events.length > 0) {
-    await rig.settle(destination, events, outcomes[outcome])
+    const reported = events.map((event) => [event, laterOfKey.includes(event) ? unsent : outcomes[outcome]] as const)
+    await rig.store.settle([{ destination, outcomes: reported, backoff: null }])
   }
   if (action !== null) {
     await rig.act(action, { fromMs: 0 }, { maxRows: 1 })
