@@ -43,6 +43,10 @@ export async function startTraffic(
 
   const state = { libraries: [initialLibrary], errors: [] as string[], written: [] as string[], isWriting: true }
   const library = (turn: number) => state.libraries[turn % state.libraries.length]!
+  /** Names each release's writer and consumer when they commit. A test can clear this set. */
+  const activePrograms = new Set<string>()
+  const markActive = (role: string, release: ClientLibrary) =>
+    activePrograms.add(`${role} ${state.libraries.indexOf(release)}`)
   const recordError = (error: unknown) => void state.errors.push(String(error))
   /** Each key's events in commit order. A writer records its event while it holds the key's lock. */
   const committed = new Map<string, string[]>()
@@ -64,7 +68,8 @@ export async function startTraffic(
           orderingKey,
           idempotencyKey: `${writer}-${turn}-${orderingKey}`,
         }))
-        const ids = await library(writer).createOutbox().write(client, events)
+        const release = library(writer)
+        const ids = await release.createOutbox().write(client, events)
 
         // On MySQL, rolling back the very first event of a key can deadlock those who wait for it, with or without an
         // upgrade.
@@ -77,6 +82,7 @@ export async function startTraffic(
         await client.query(shouldCommit ? 'COMMIT' : 'ROLLBACK')
         if (shouldCommit) {
           state.written.push(...ids)
+          markActive('writer', release)
         }
       } catch (error) {
         recordError(error)
@@ -87,11 +93,15 @@ export async function startTraffic(
     client.release()
   }
 
-  const handle = (id: string, turn: number) =>
-    library(turn)
-      .createInbox({ database: pool, consumer: 'shop', ownsUnnamedInbox: true })
-      .handle({ id }, (tx) => tx.query(`INSERT INTO effects VALUES ('${id}')`))
-      .catch(recordError)
+  const handle = async (id: string, turn: number) => {
+    const release = library(turn)
+    const inbox = release.createInbox({ database: pool, consumer: 'shop', ownsUnnamedInbox: true })
+
+    const { handled } = await inbox.handle({ id }, (tx) => tx.query(`INSERT INTO effects VALUES ('${id}')`))
+    if (handled) {
+      markActive('consumer', release)
+    }
+  }
 
   let isReading = true
   let handling: Promise<unknown> = Promise.resolve()
@@ -99,13 +109,13 @@ export async function startTraffic(
   const receive = (deliveries: readonly Delivery[]) => {
     for (const delivery of deliveries.slice(arrived.length)) {
       arrived.push(delivery)
-      // Each message comes with a duplicate of an older one, which another release may have handled.
+      // After one release has handled a message, the other receives it too. An older message is also redelivered.
       const turn = arrived.length
       handling = handling.then(() =>
         Promise.all([
-          handle(delivery.eventId, turn),
+          handle(delivery.eventId, turn).then(() => handle(delivery.eventId, turn + 1)),
           handle(arrived[turn >> 1]?.eventId ?? delivery.eventId, turn + 1),
-        ]),
+        ]).catch(recordError),
       )
     }
     return !isReading
@@ -127,5 +137,5 @@ export async function startTraffic(
     await handling
     await pool.end()
   }
-  return { state, committed, arrived, stopWriting, stop: () => (stopped ??= stop()) }
+  return { state, committed, arrived, activePrograms, stopWriting, stop: () => (stopped ??= stop()) }
 }
