@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { InvalidEventError } from '../../../src/core/model/errors.js'
 import { createOutbox, type DataApiTransaction, type NewEvent } from '../../../src/client/drivers/data-api.js'
 import { toEventRow } from '../../../src/client/writer/validate-event.js'
@@ -101,6 +101,35 @@ describe('a payload', () => {
     }
 
     expect(toEventRow(buildEvent({ payload }), id).payload).toBe(JSON.stringify(payload))
+  })
+
+  test.each<[string, string, unknown]>([
+    ['only plain data', 'without', { text: 'é"', list: [1.5, null, undefined, true], at: new Date(0), no: undefined }],
+    ['a class instance', 'with', { marker: new Marker() }],
+    ['a toJSON method', 'with', { converted: { toJSON: () => 1 } }],
+    ['a date with its own toJSON method', 'with', [Object.assign(new Date(0), { toJSON: () => 1 })]],
+    ['a tagged object', 'with', [{ id: 1, [Symbol.toStringTag]: 'Order' }]],
+    ['60 levels', 'with', JSON.parse(`${'['.repeat(60)}${']'.repeat(60)}`)],
+  ])('that has %s is encoded %s the slow checks of a replacer', (_, expected, payload) => {
+    const json = JSON.stringify(payload)
+    const stringify = vi.spyOn(JSON, 'stringify')
+    onTestFinished(() => stringify.mockRestore())
+
+    const row = toEventRow(buildEvent({ payload }), id)
+
+    const [, replacer] = stringify.mock.calls.find(([value]) => value === payload) ?? []
+    expect(row.payload).toBe(json)
+    expect(replacer === undefined ? 'without' : 'with').toBe(expected)
+  })
+
+  test('of plain data is rejected without being encoded if its repeated parts are too large', () => {
+    // The text would have 2^40 copies of the innermost array.
+    let payload: unknown[] = []
+    for (let level = 0; level < 40; level++) {
+      payload = [payload, payload]
+    }
+
+    expect(captureRejection({ payload }).message).toContain('at most 1000000 bytes')
   })
 
   test.each<[string, (length: number) => unknown]>([
