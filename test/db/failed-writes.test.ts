@@ -465,6 +465,62 @@ describe("the driver's connection after a failed write", () => {
   })
 })
 
+/** Imitates a TypeORM entity manager, whose transaction counts as active until its rollback has finished. */
+function toEntityManager(tx: Connection): never {
+  const queryRunner = { isTransactionActive: true, databaseConnection: isMysql ? Reflect.get(tx, 'connection') : tx }
+  return { ...wrap(tx), queryRunner, transaction: ignore } as never
+}
+
+const typeOrm: Library = {
+  ...libraries["/sql and the driver's connection"],
+  transaction: (work) => inTransaction((tx) => work(toEntityManager(tx))),
+} as Library
+
+describe.each([...Object.entries(libraries), ['TypeORM', typeOrm] as const])(
+  'a call with %s that starts within a few ticks of a rollback',
+  (_, library) => {
+    /** Starts `call` at each distance from a failure in the same `Promise.all`. */
+    async function race(call: (tx: never) => Promise<unknown>): Promise<void> {
+      const waitTicks = async (count: number): Promise<void> => {
+        for (let index = 0; index < count; index++) {
+          await Promise.resolve()
+        }
+      }
+
+      for (let headStart = -8; headStart <= 8; headStart++) {
+        let running: Promise<unknown> | undefined
+        await library
+          .transaction((tx) => {
+            running = waitTicks(-headStart).then(() => call(tx))
+            return Promise.all([running, waitTicks(headStart).then(() => Promise.reject(new Error('declined')))])
+          })
+          .catch(ignore)
+        await running?.catch(ignore)
+      }
+    }
+
+    test('stores no event', async () => {
+      const outbox = library.createOutbox()
+      await library.transaction((tx) => outbox.write(tx, [buildEvent()]))
+
+      await race((tx) => outbox.write(tx, [buildEvent()]))
+
+      expect(await listStored()).toEqual(['event'])
+    })
+
+    test('stores no inbox record', async () => {
+      const inbox = library.createInbox()
+      const eventId = crypto.randomUUID()
+      const once = (tx: never, id: string) => inbox.once(tx, id, () => Promise.resolve())
+      await library.transaction((tx) => once(tx, crypto.randomUUID()))
+
+      await race((tx) => once(tx, eventId))
+
+      expect(await inbox.handle(eventId, () => Promise.resolve())).toMatchObject({ handled: true })
+    })
+  },
+)
+
 describe('a wrapper that hides its connection', () => {
   test('is rejected if it sends its statements to a pool', async () => {
     const written = onSql.createOutbox().write(wrap(pool), [buildEvent()])
