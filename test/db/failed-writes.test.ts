@@ -467,7 +467,8 @@ describe("the driver's connection after a failed write", () => {
 
 /** Imitates a TypeORM entity manager, whose transaction counts as active until its rollback has finished. */
 function toEntityManager(tx: Connection): never {
-  const queryRunner = { isTransactionActive: true, databaseConnection: isMysql ? Reflect.get(tx, 'connection') : tx }
+  const databaseConnection: unknown = isMysql ? Reflect.get(tx, 'connection') : tx
+  const queryRunner = { isTransactionActive: true, databaseConnection }
   return { ...wrap(tx), queryRunner, transaction: ignore } as never
 }
 
@@ -559,7 +560,8 @@ describe('a wrapper that hides its connection', () => {
   test.runIf(isMysql)("explains the fix if the outbox doesn't have the procedure that it needs", async () => {
     const result = inTransaction((tx) => onSql.createOutbox({ schema: 'mysql' }).write(wrap(tx), [buildEvent()]))
 
-    await expect(result).rejects.toMatchObject({ setting: 'schema', message: expect.stringContaining('migrate') })
+    await expect(result).rejects.toMatchObject({ setting: 'schema' })
+    await expect(result).rejects.toThrow('migrate')
   })
 
   test.runIf(!isMysql)('fails the commit if query_timeout drops the statements of a write', async () => {
