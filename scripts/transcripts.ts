@@ -15,7 +15,7 @@ import pg from 'pg'
 import { runCli } from '../src/cli/main.js'
 import { startLocalStack } from '../src/local/stack.js'
 import { fakeTerminal } from '../test/support/commands/fake-terminal.js'
-import { documents, getLineNumber, read } from './lint/repository.js'
+import { listDocuments, getLineNumber, read } from './lint/repository.js'
 
 /** The terminal's width in columns. No table is close to it, so a longer duration can't change a layout. */
 const WIDTH = 120
@@ -127,7 +127,7 @@ async function execute(url: string, ...statements: readonly string[]): Promise<v
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: { check: { type: 'boolean' } } })
 const selectedPages =
-  positionals.length > 0 ? positionals : documents.filter((file) => /^```console$/m.test(read(file)))
+  positionals.length > 0 ? positionals : listDocuments().filter((file) => /^```console$/m.test(read(file)))
 
 const root = process.cwd()
 const scratch = await mkdtemp(path.join(tmpdir(), 'outbox-transcripts-'))

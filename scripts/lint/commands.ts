@@ -1,7 +1,7 @@
 // Checks the CLI commands that the pages show against the CLI's own definitions.
 import { createProgram } from '../../src/cli/main.js'
 import { fakeTerminal } from '../../test/support/commands/fake-terminal.js'
-import { documents, find, read, type Problem, type Rule } from './repository.js'
+import { listDocuments, find, read, type Problem, type Rule } from './repository.js'
 
 const { commands } = createProgram({ terminal: fakeTerminal(), finish: () => undefined, willChange: () => undefined })
 
@@ -11,7 +11,7 @@ function* documentedCommandsExist(): Iterable<Problem> {
   const invocation =
     /(?<=^ *(?:\$ )?(?:outbox|npx --no-install aurora-outbox-relay) )[a-z](?:\\\n|(?! -- )[^\n#|;&])*/gm
 
-  for (const file of documents.filter((name) => name !== 'CHANGELOG.md')) {
+  for (const file of listDocuments().filter((name) => name !== 'CHANGELOG.md')) {
     for (const { text, line } of find(read(file), invocation)) {
       const [name, ...words] = text.replaceAll(/"[^"]*"|'[^']*'/g, '').split(/[\s=]+/)
       const command = commands.find((candidate) => candidate.name() === name)

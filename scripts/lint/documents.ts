@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs'
 import path from 'node:path/posix'
 import {
   findCodeSpans,
-  documents,
-  files,
+  listDocuments,
+  listFiles,
   find,
   getLineNumber,
   listAnchors,
@@ -25,12 +25,12 @@ const packagePatterns = ['README.md', 'LICENSE', 'package.json', ...manifest.fil
     .replace(/\{(.+?)\}/g, (_, choices: string) => `(${choices.replaceAll(',', '|')})`)
   return new RegExp(`^${pattern}(/|$)`)
 })
-const packageFiles = files.filter((file) => packagePatterns.some((pattern) => pattern.test(file)))
+const packageFiles = listFiles().filter((file) => packagePatterns.some((pattern) => pattern.test(file)))
 const isInPackage = (name: string): boolean =>
   packageFiles.some((file) => file === name || file.startsWith(path.join(name, '/')))
 
 function* linksResolve(): Iterable<Problem> {
-  for (const file of documents) {
+  for (const file of listDocuments()) {
     for (const { text, line } of find(readProse(file), /\]\((?![a-z]+:)([^)\s]+)\)/g)) {
       const [name = '', anchor] = text.split('#')
       const target = name === '' ? file : path.join(path.dirname(file), name)
@@ -47,7 +47,7 @@ function* linksResolve(): Iterable<Problem> {
 
 /** A code block marked `file=PATH` must equal that file. A block marked `excerpt=PATH` must be part of it. */
 function* codeBlocksMatchTheirFiles(): Iterable<Problem> {
-  for (const file of documents) {
+  for (const file of listDocuments()) {
     const text = read(file)
     for (const match of text.matchAll(/^```\w+ (file|excerpt)=(\S+)\n([^]*?)^```$/gm)) {
       const [, kind, source = '', code = ''] = match
@@ -65,7 +65,7 @@ function* commandsExist(): Iterable<Problem> {
   const vitestConfig = read('vitest.config.ts')
   const example = JSON.parse(read('examples/serverless/package.json')) as Pick<typeof manifest, 'scripts'>
 
-  for (const file of documents) {
+  for (const file of listDocuments()) {
     // The example and its tutorial also run the example's own scripts.
     const scripts = { ...manifest.scripts, ...(/serverless|tutorial/.test(file) && example.scripts) }
     for (const { text, line } of find(read(file), /npm run (?:--silent )?([a-z:-]+)/g)) {
@@ -83,13 +83,13 @@ function* commandsExist(): Iterable<Problem> {
 }
 
 function* identifiersExist(): Iterable<Problem> {
-  const sources = files.filter(
+  const sources = listFiles().filter(
     (file) => /\.(ts|mjs|cjs|js|sql|json|py|sh)$|^\.ci\//.test(file) && !file.includes('package-lock'),
   )
   // The upgrade from format 1 says what replaces this variable.
   const sourceText = [...sources.map(read), 'OUTBOX_DEFAULT_DESTINATION'].join('\n')
 
-  for (const file of documents) {
+  for (const file of listDocuments()) {
     for (const { text, line } of find(read(file), /\b(?:OUTBOX_[A-Z_]+[A-Z]|outbox_[a-z_]+[a-z])\b/g)) {
       // PostgreSQL derives the name of a primary key from its table.
       if (!sourceText.includes(text.replace(/_pkey$/, ''))) {
@@ -103,7 +103,7 @@ function* identifiersExist(): Iterable<Problem> {
 function* pathsExist(): Iterable<Problem> {
   const repositoryPath = /^(src|lib|lambdas|bin|test|bench|deploy|docs|scripts|examples|\.ci)\/[\w./-]*$/
   const contributorPage = /^(README|ARCHITECTURE|CONTRIBUTING|SECURITY)\.md$|^docs\/adr\/|add-a-migration/
-  for (const file of documents.filter((name) => contributorPage.test(name))) {
+  for (const file of listDocuments().filter((name) => contributorPage.test(name))) {
     for (const { text, line } of findCodeSpans(file)) {
       if (repositoryPath.test(text) && !existsSync(text)) {
         yield { file, line, message: `${text} does not exist` }
@@ -115,7 +115,7 @@ function* pathsExist(): Iterable<Problem> {
 /** Without `--no-install`, npx would download and run whichever package has the name. */
 function* npxDownloadsNothing(): Iterable<Problem> {
   const runners = /\b(?:npx|npm exec|dlx|bunx) +(?:-|(?:outbox|aurora-outbox-relay|cdk)\b)[^`'\n]*/g
-  for (const file of files.filter((name) => /\.md$|^(bin|deploy|docs|examples|lambdas|lib|src)\//.test(name))) {
+  for (const file of listFiles().filter((name) => /\.md$|^(bin|deploy|docs|examples|lambdas|lib|src)\//.test(name))) {
     for (const { text, line } of find(read(file), runners)) {
       if (!/^npx --no-install (aurora-outbox-relay|cdk)\b/.test(text)) {
         yield { file, line, message: `"${text}" may download a package: use "npx --no-install aurora-outbox-relay"` }
@@ -125,14 +125,14 @@ function* npxDownloadsNothing(): Iterable<Problem> {
 }
 
 function* manualIsPublished(): Iterable<Problem> {
-  for (const file of documents.filter((page) => page.startsWith('docs/') && !isInPackage(page))) {
+  for (const file of listDocuments().filter((page) => page.startsWith('docs/') && !isInPackage(page))) {
     yield { file, line: 1, message: '"files" in package.json leaves this page out of the npm package' }
   }
 }
 
 function* architectureNamesEveryFolder(): Iterable<Problem> {
-  const layers = [...new Set(files.flatMap((file) => /^src\/[^/]+(?=\/)/.exec(file)?.[0] ?? []))]
-  const topLevel = [...new Set(files.flatMap((file) => /^(?!src\/)\w+(?=\/)/.exec(file)?.[0] ?? []))]
+  const layers = [...new Set(listFiles().flatMap((file) => /^src\/[^/]+(?=\/)/.exec(file)?.[0] ?? []))]
+  const topLevel = [...new Set(listFiles().flatMap((file) => /^(?!src\/)\w+(?=\/)/.exec(file)?.[0] ?? []))]
   const inCodeMap = [...layers, ...topLevel].map((folder) => `\`${folder}/`)
   const inImportRule = layers.map((folder) => `\`${folder}\``)
 

@@ -1,5 +1,5 @@
 // Checks that the manual lists every error code that the source defines.
-import { files, find, findCodeSpans, read, type Problem, type Rule } from './repository.js'
+import { listFiles, find, findCodeSpans, read, type Problem, type Rule } from './repository.js'
 
 const ERRORS_PAGE = 'docs/reference/errors.md'
 
@@ -49,7 +49,7 @@ function buildConstantDefinition(sources: readonly string[]): Definition {
 }
 
 function* errorCodesAreDocumented(): Iterable<Problem> {
-  const sources = files.filter((file) => /\.(ts|sql)$/.test(file))
+  const sources = listFiles().filter((file) => /\.(ts|sql)$/.test(file))
 
   for (const { paths, pattern } of [...DEFINITIONS, buildConstantDefinition(sources)]) {
     for (const file of sources.filter((source) => paths.test(source))) {

@@ -1,11 +1,11 @@
 // Rules for finding a page.
 import path from 'node:path/posix'
-import { documents, requireTexts, type Problem, type Rule } from './repository.js'
+import { listDocuments, requireTexts, type Problem, type Rule } from './repository.js'
 
 const DECISION_INDEX = 'docs/adr/README.md'
 
 function* decisionsAreIndexed(): Iterable<Problem> {
-  const decisions = documents.filter((file) => /^docs\/adr\/\d/.test(file))
+  const decisions = listDocuments().filter((file) => /^docs\/adr\/\d/.test(file))
   const links = decisions.map((file) => `](${path.basename(file)}`)
   yield* requireTexts(DECISION_INDEX, links)
 }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path/posix'
 import { findCodeBlocks } from '../../test/support/manual/code-blocks.js'
-import { files, find, getLineNumber, listAnchors, read, readProse, type Problem, type Rule } from './repository.js'
+import { listFiles, find, getLineNumber, listAnchors, read, readProse, type Problem, type Rule } from './repository.js'
 
 const PAGE = String.raw`(?<page>docs/[\w/-]+\.md)`
 const ANCHOR = String.raw`(?:#(?<anchor>[\w-]+))?`
@@ -75,7 +75,7 @@ export function* validateTestedSections(file: string, text: string): Iterable<Pr
 
 /** Pages have their own rules. The test of these rules cites missing pages on purpose. */
 const listSources = (folders: RegExp): string[] =>
-  files.filter((file) => folders.test(file) && !/\.(md|png|gz|zip)$|page-citations/.test(file))
+  listFiles().filter((file) => folders.test(file) && !/\.(md|png|gz|zip)$|page-citations/.test(file))
 
 function* citedPagesExist(): Iterable<Problem> {
   for (const file of listSources(/^(src|lib|lambdas|bin|deploy|examples|bench|test)\//)) {

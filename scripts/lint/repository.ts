@@ -16,19 +16,16 @@ export interface Excerpt {
   readonly line: number
 }
 
-/** The files that git tracks or would track, relative to the root, which is the working directory. */
-export const files: readonly string[] = execFileSync('git', [
-  'ls-files',
-  '-z',
-  '--cached',
-  '--others',
-  '--exclude-standard',
-])
-  .toString()
-  .split('\0')
-  .filter((file) => existsSync(file))
+/**
+ * Lists the files that Git tracks or would track, relative to the root, which is the working directory. Don't call it
+ * while loading this module. A unit test imports the module, and `npm test` must work in a source archive.
+ */
+export function listFiles(): string[] {
+  const output = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard']).toString()
+  return output.split('\0').filter((file) => existsSync(file))
+}
 
-export const documents: readonly string[] = files.filter((file) => file.endsWith('.md'))
+export const listDocuments = (): string[] => listFiles().filter((file) => file.endsWith('.md'))
 
 export const read = (file: string): string => readFileSync(file, 'utf8')
 
