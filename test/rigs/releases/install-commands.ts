@@ -198,7 +198,8 @@ function buildConflictStep(conflict: string, dependencies: object): Step {
       await runInApp(app, 'npm install')
       const originalVersions = await listLockedVersions(app)
 
-      const fix = readTarballCommand('docs/start/install.md', 'npx npm@')
+      // npx asks before it downloads that version of npm, so answer as the reader would.
+      const fix = readTarballCommand('docs/start/install.md', 'npx npm@').replace('npx', 'npx --yes')
       const installation = { command: getInstallCommand(NPM_10), version: EARLIER_VERSION }
       const upgrade = { command: readTarballCommand('docs/operate/upgrade.md'), version: manifest.version }
       for (const { command, version } of [installation, upgrade]) {
