@@ -50,10 +50,11 @@ async function checkMonitor({ history, random, store }: Run): Promise<void> {
     const telemetry = new RecordingTelemetry()
     const deadline = { remainingMs: () => 120_000 }
     await checkConsumers({ store, consumers: [consumer.name], telemetry, clock: stoppedClock, random, deadline })
+    consumer.noteScan(history.now - history.missedAfter)
 
     // A record that's pruned after the scan has passed it isn't reported.
     const unrecorded = history.listMissed(consumer)
-    const lostCount = unrecorded.filter(({ id }) => !consumer.appliedIds.has(id)).length
+    const lostCount = unrecorded.filter((event) => consumer.mustReport(event)).length
     const isPartial = telemetry.logged('events-missed').some((fields) => fields['isPartial'] === true)
     expect(telemetry.sum('MissedEvents')).toBeLessThanOrEqual(unrecorded.length)
     expect(telemetry.sum('MissedEvents')).toBeGreaterThanOrEqual(isPartial ? Math.min(1, lostCount) : lostCount)
@@ -80,7 +81,7 @@ function checkSkippedCounts(history: History, consumer: ModelConsumer, { skipped
   for (const reason of ['discarded', 'early']) {
     const count = skipped!.find((group) => group.reason === reason)?.events ?? 0
     const unrecorded = history.listMissed(consumer).filter((event) => consumer.judge(event, history.now) === reason)
-    const lostCount = unrecorded.filter(({ id }) => !consumer.appliedIds.has(id)).length
+    const lostCount = unrecorded.filter((event) => consumer.mustReport(event)).length
 
     expect(count, reason).toBeLessThanOrEqual(unrecorded.length)
     expect(count, reason).toBeGreaterThanOrEqual(isPartial ? 0 : lostCount)
@@ -96,7 +97,7 @@ async function checkRepair(run: Run, consumer: ModelConsumer, suggested: ActionF
     [...history.events.values()]
       .filter((event) => verdicts.includes(consumer.judge(event, history.now, destination)))
       .map(({ id }) => id)
-  const requiredIds = listIds('replay')
+  const requiredIds = listIds('replay').filter((id) => consumer.mustReport(history.events.get(id)!))
   const allowedIds = listIds('replay', 'unsure')
   const appliedIds = new Set(consumer.appliedIds)
 

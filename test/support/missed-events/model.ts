@@ -28,12 +28,27 @@ export class ModelConsumer {
   records: { readonly id: string; readonly replayId: string; readonly at: number }[] = []
   /** Unlike its records, a consumer's effects are never pruned. */
   readonly appliedIds = new Set<string>()
+  /** How far the monitor may have moved this consumer's position while each type wasn't declared. */
+  readonly #passedUntil = new Map<string, number>()
 
   constructor(
     readonly name: string,
     readonly source: string,
     readonly types: readonly string[],
   ) {}
+
+  /** Records a run of the monitor that checked the receipts before `until`. */
+  noteScan(until: number): void {
+    for (const type of this.types.filter((name) => !this.starts.has(name))) {
+      this.#passedUntil.set(type, Math.max(until, this.#passedUntil.get(type) ?? -Infinity))
+    }
+  }
+
+  /** Returns whether a miss must be reported. The scan doesn't return to the receipts that it has passed. */
+  mustReport(event: ModelEvent): boolean {
+    const passedUntil = this.#passedUntil.get(event.type) ?? -Infinity
+    return !this.appliedIds.has(event.id) && event.receipts.some(({ at }) => at >= passedUntil)
+  }
 
   /** Returns whether the event is missed if only the receipts before `until` are old enough to check. */
   hasMissed(event: ModelEvent, until: number): boolean {
