@@ -121,7 +121,18 @@ export const limits: readonly Limit[] = [
       /savepoint "typeorm_\d+" does not exist/.test(String(error)),
     waives: ['the next transactions commit'],
   },
+  {
+    description:
+      'If a nested transaction ignores a database error on PostgreSQL, Prisma 7 miscounts its savepoints. The end of ' +
+      'an enclosing nested transaction then commits the steps so far, and all later calls fail.',
+    appliesTo: ({ driver }, attempts) => driver.entry === 'prisma' && attempts.some(hasFailedToReleaseSavepoint),
+    waives: ['all or nothing', 'an error stores nothing', 'a delivery takes effect or fails'],
+  },
 ]
+
+/** Prisma wraps the errors of a service's statements, but not those of its own `RELEASE SAVEPOINT`. */
+const hasFailedToReleaseSavepoint = ({ errors }: Attempt): boolean =>
+  errors.some((error) => String(error).startsWith('DriverAdapterError: current transaction is aborted'))
 
 const isPartlyHandledError = (error: unknown): boolean => (error as { code?: unknown }).code === 'PartlyHandled'
 
