@@ -1,19 +1,12 @@
 import { once } from 'node:events'
 import { appendFile } from 'node:fs/promises'
 import pg from 'pg'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { startPostgres } from '../../src/local/postgres/server.js'
+import { expect, onTestFinished, test } from 'vitest'
 import { queueRig } from '../support/database/queue-rig.js'
+import { startTwoPhaseServer } from '../support/database/two-phase-server.js'
 
 // Use a separate server because these holders would block vacuum for other tests.
-const server = await startPostgres()
-afterAll(() => server.stop())
-
-const admin = await server.open('postgres')
-await admin.query('ALTER SYSTEM SET max_prepared_transactions = 1')
-await admin.close()
-await server.restart()
-
+const server = await startTwoPhaseServer()
 const rig = queueRig(server.url())
 const [files] = await rig.query<{ hba_file: string }>('SHOW hba_file')
 await appendFile(files!.hba_file, '\nhost replication postgres 127.0.0.1/32 trust\n')

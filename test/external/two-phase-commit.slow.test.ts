@@ -1,16 +1,8 @@
-import { afterAll, expect, test } from 'vitest'
-import { startPostgres } from '../../src/local/postgres/server.js'
+import { expect, test } from 'vitest'
 import { queueRig } from '../support/database/queue-rig.js'
+import { startTwoPhaseServer } from '../support/database/two-phase-server.js'
 
-// Use a separate server because the setting requires a restart.
-const server = await startPostgres()
-afterAll(() => server.stop())
-
-const admin = await server.open('postgres')
-await admin.query('ALTER SYSTEM SET max_prepared_transactions = 1')
-await admin.close()
-await server.restart()
-
+const server = await startTwoPhaseServer()
 const rig = queueRig(server.url())
 await rig.reset([], [])
 
