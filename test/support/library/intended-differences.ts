@@ -2,7 +2,7 @@
 // After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
 import { canUndoFailedWrite, hadUnseenDeadlock } from './limits.js'
-import { hasControlStep } from './plans.js'
+import { hasControlStep, type Step } from './plans.js'
 import type { Call } from './player.js'
 
 const RELEASE: ReleasedCommit = 'c23bd736'
@@ -18,6 +18,12 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
         attempts.some(({ writes }) => writes.failedMarks.size > 0) &&
         (!canUndoFailedWrite(calls[0]!) || trouble.kind === 'client timeout'),
     ),
+
+  'after a failed write, the Data API clients refuse a new savepoint, so its steps and faults are skipped': (calls) =>
+    hasFailedDataApiWrite(calls) && hasNestedSavepoint(calls[0]!.plan.steps),
+
+  "if the rollback of a failed write fails too, the commit throws the write's error instead of its own": (calls) =>
+    hasFailedDataApiWrite(calls) && calls[0]!.trouble.kind === 'lost call' && calls[0]!.error !== undefined,
 
   'a duplicate key throws by default': (calls) => listAttempts(calls).some(({ writes }) => writes.hasAcceptedDefect),
 
@@ -46,6 +52,21 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
 }
 
 const listAttempts = (calls: readonly Call[]) => calls.flatMap(({ attempts }) => attempts)
+
+/** Unlike `hasFailedWrite`, this includes the writes that the caller rolled back to a savepoint. */
+function hasFailedDataApiWrite(calls: readonly Call[]): boolean {
+  const { entry, name } = calls[0]!.driver
+  const usesDataApi = entry === 'data-api' || name === 'Drizzle on the Data API'
+  return usesDataApi && listAttempts(calls).some(({ writes }) => writes.failedMarks.size > 0)
+}
+
+const hasNestedSavepoint = (steps: readonly Step[], isInSavepoint = false): boolean =>
+  steps.some(
+    (step) =>
+      'steps' in step &&
+      ((isInSavepoint && step.kind === 'savepoint') ||
+        hasNestedSavepoint(step.steps, isInSavepoint || step.kind === 'savepoint')),
+  )
 
 /** Returns whether an intended change can explain why the outcome of these calls in `release` differs from today's. */
 export function mayDiffer(release: string, calls: readonly Call[]): boolean {
