@@ -146,7 +146,10 @@ const alterations: Record<string, Record<string, Alteration>> = {
   trigger: isMysql
     ? {
         'has another body': editTrigger((sql) => sql.replace(/FOR EACH ROW[^]*/, 'FOR EACH ROW DO 0')),
-        'fires on another event': editTrigger((sql) => sql.replace(' INSERT ON ', ' UPDATE ON ')),
+        // A trigger can only precede one that fires on the same event.
+        'fires on another event': editTrigger((sql) =>
+          sql.replace(' INSERT ON ', ' UPDATE ON ').replace(/ PRECEDES \w+/, ''),
+        ),
       }
     : {
         'fires on another event': editTrigger((sql) => sql.replace(' INSERT ON ', ' UPDATE ON ')),
