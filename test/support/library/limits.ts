@@ -83,6 +83,18 @@ export const limits: readonly Limit[] = [
     waives: ['all or nothing', 'an error stores nothing', 'no failure without a cause'],
   },
   {
+    description:
+      "If a handler commits and starts another transaction, and the inbox's own commit is then lost, the record looks " +
+      'like that of a complete delivery. Redeliveries are skipped, so the later steps never take effect.',
+    appliesTo: ({ plan, error, attempts: [first] }) =>
+      plan.role === 'consumer' &&
+      plan.steps.some((step) => step.kind === 'control' && ['COMMIT AND CHAIN', 'BEGIN'].includes(step.action)) &&
+      error !== undefined &&
+      first?.hasEndedEarly === true &&
+      first.mayHaveLostCommit,
+    waives: ['a delivery takes effect or fails'],
+  },
+  {
     description: "A write after a service's tx.commit() fails. If the service catches that error, the commit stands.",
     appliesTo: ({ driver, plan }, attempts) =>
       driver.name === '/data-api' &&
