@@ -7,7 +7,7 @@ import { waitFor } from '../../../scripts/support/poll.js'
 import { getSanitizedEnvironment, runProgram, startProgram, type Program } from '../../../scripts/support/program.js'
 
 /** The tested version. Other versions might emulate AWS differently. */
-export const MINISTACK = 'ministack==1.5.33'
+export const MINISTACK = 'ministack==1.6.4'
 
 /** Returns OUTBOX_MINISTACK if it's set. Otherwise, installs MiniStack in a virtual environment in `directory`. */
 export async function findMiniStack(directory: string, signal: AbortSignal): Promise<string> {

@@ -1,5 +1,5 @@
 // `npm run rig -- deploy-check` deploys the stack to MiniStack, a third-party AWS emulator, and tests it against the local
-// Data API. Requires Python 3.10 with venv, or the path to MiniStack in OUTBOX_MINISTACK. The last line of output is `N
+// Data API. Requires Python 3.15 with venv, or the path to MiniStack in OUTBOX_MINISTACK. The last line of output is `N
 // passed, N failed`. For limitations, see docs/contributing/aws.md.
 import { parseArgs } from 'node:util'
 import { build } from '../../../scripts/build.mjs'
@@ -30,7 +30,6 @@ const { values: flags } = parseArgs({
 process.env['AWS_ACCESS_KEY_ID'] = credentials.accessKeyId
 process.env['AWS_SECRET_ACCESS_KEY'] = credentials.secretAccessKey
 delete process.env['AWS_SESSION_TOKEN']
-process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 
 const cleanUp = new CleanUp()
 const overdue = new AbortController()
