@@ -2,7 +2,7 @@
 tools="${TMPDIR:-/tmp}/outbox-tools"
 
 # The tools of the stages in stages.sh.
-TOOLS=(node-24 mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python python-example ministack opentofu promtool amtool kubernetes-validate)
+TOOLS=(mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python python-example ministack opentofu promtool amtool kubernetes-validate)
 
 # Installs each tool unless it is there, and makes it available to the current stage. The stage ends if that fails.
 need() {
@@ -13,14 +13,15 @@ need() {
       php) debian_packages php-cli php-mysql php-illuminate-database ;;
       php-clients) debian_packages php-pgsql php-amqplib ;;
       chromium | pgbouncer) debian_packages "$tool" ;;
+      golang) command -v go > /dev/null || { echo 'This stage needs Go 1.27 on the PATH.' >&2; false; } ;;
       java) { command -v mvn && command -v java && command -v openssl; } > /dev/null || debian_packages maven default-jdk-headless openssl ;;
       kafka) need java && fetch kafka > /dev/null ;;
       rabbitmq) fetch rabbitmq > /dev/null ;;
       # MiniStack needs another version of botocore than boto3 does.
-      python) python_packages python boto3==1.44.8 cfn-lint==1.58.0 && export OUTBOX_PYTHON="$tools/python/bin/python" ;;
-      python-example) python_packages "$tool" --requirement examples/python/serverless/requirements.txt ruff==0.17.8 mypy==2.5.0 ;;
+      python) python_packages python boto3==1.45.15 cfn-lint==1.65.0 && export OUTBOX_PYTHON="$tools/python/bin/python" ;;
+      python-example) python_packages "$tool" --requirement examples/python/serverless/requirements.txt ruff==0.17.9 mypy==2.5.0 ;;
       # Without cbor2, MiniStack cannot answer the AWS provider about alarms.
-      ministack) python_packages ministack ministack==1.5.33 cbor2==6.3.0 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
+      ministack) python_packages ministack ministack==1.6.4 cbor2==6.4.1 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
       opentofu)
         bin=$(fetch opentofu) && export PATH="$bin:$PATH" &&
           OUTBOX_AWS_PROVIDER=$(echo "$tools"/opentofu/plugins/*/hashicorp/aws/*/*) && export OUTBOX_AWS_PROVIDER

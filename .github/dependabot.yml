@@ -9,10 +9,6 @@ updates:
       default-days: 7
     # Peer ranges say what users may install, so an update must not narrow them.
     versioning-strategy: increase-if-necessary
-    ignore:
-      # The OpenTelemetry SDK packages that support Node.js 20 don't accept 1.10, so the installation would fail.
-      - dependency-name: '@opentelemetry/api'
-        versions: ['>=1.10.0']
     groups:
       aws-sdk:
         patterns: ['@aws-sdk/*', '@smithy/*']

@@ -39,7 +39,6 @@ const command = new Command('npm run bench --')
   .parse()
 const { scale, json, chart, ...suiteOptions } = command.opts<Options>()
 
-process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true'
 console.log(
   `${cpus().length} x ${cpus()[0]?.model}, Node.js ${process.version}, load ${loadavg()[0]?.toFixed(2)}, scale ${scale}\n`,

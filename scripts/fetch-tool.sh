@@ -24,9 +24,8 @@ case $tool in
   otel-collector) program=otel-collector ;;
   opentofu) packages=(opentofu=1.11.5 terraform-provider-aws=6.46.0) program=tofu ;;
   actionlint) packages=(actionlint=1.7.12) program=actionlint ;;
-  golang) packages=(go-nocgo=1.26.3) program=go ;;
   *)
-    echo "The tool is \"$tool\". It must be mysql-9.6, mysql-8.4, mysql-8.0, postgres-19, postgres-18, postgres-13, rabbitmq, kafka, debezium, opentofu, promtool, amtool, otel-collector, golang or actionlint." >&2
+    echo "The tool is \"$tool\". It must be mysql-9.6, mysql-8.4, mysql-8.0, postgres-19, postgres-18, postgres-13, rabbitmq, kafka, debezium, opentofu, promtool, amtool, otel-collector or actionlint." >&2
     exit 2
     ;;
 esac
@@ -35,7 +34,7 @@ mkdir -p "$parent"
 prefix="$(cd "$parent" && pwd)/$tool"
 if [ -n "${artifacts:-}" ]; then
   if [ ! -d "$prefix/lib" ]; then
-    command -v mvn > /dev/null || { echo "Installing $tool needs Maven and Java 17 or later on the PATH." >&2; exit 1; }
+    command -v mvn > /dev/null || { echo "Installing $tool needs Maven 3.10 and Java 25 on the PATH." >&2; exit 1; }
     mkdir -p "$prefix"
     work=$(mktemp -d "$prefix/download.XXXXXX")
     trap 'rm -rf "$work"' EXIT
@@ -92,6 +91,6 @@ if [ ! -x "$prefix/bin/$program" ]; then
 fi
 # The MySQL 8.0 build looks for components in the installation root instead of lib/plugin.
 [ "$tool" != mysql-8.0 ] || ln -sf lib/plugin/component_validate_password.so "$prefix"
-# RabbitMQ and Go don't support --version, and rabbitmq-server would start the broker instead.
-[ "$tool" = rabbitmq ] || [ "$tool" = golang ] || "$prefix/bin/$program" --version >&2
+# With --version, rabbitmq-server would start the broker.
+[ "$tool" = rabbitmq ] || "$prefix/bin/$program" --version >&2
 echo "$prefix/bin"

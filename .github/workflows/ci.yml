@@ -49,7 +49,7 @@ jobs:
     timeout-minutes: ${{ (inputs.release || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 45 }}
     # .ci/run installs Debian packages. The tests kill processes, which an init process has to reap.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5
@@ -60,12 +60,21 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: examples/go/go.mod
+          cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - name: Install what .ci/run needs
         run: |
           chown -R root: .
           apt-get update -qq
-          apt-get install -y -qq python3-venv
-          npm install --global npm@11
       - run: .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}

@@ -92,7 +92,7 @@ async function synthesizeConsumer(): Promise<{ config: OutboxRelay['localConfig'
       cluster: { clusterArn, secret: new Secret(stack, 'Master'), database: 'shop' },
     })
     const handler = new LambdaFunction(stack, 'Handler', {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code: Code.fromInline('//'),
       timeout: Duration.seconds(30),

@@ -1,6 +1,6 @@
 # An image for `outbox run` and `outbox migrate`. This project's tests do not build it.
 # It expects a project with outbox.json, the package's tarball in vendor/, and your database driver and broker clients.
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /app
 COPY package.json package-lock.json ./

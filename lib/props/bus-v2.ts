@@ -11,7 +11,6 @@ const FACTORY = 'OutboxDestination.eventBusV2'
 const V2_TYPE = 'AWS::EventsV2::EventBus'
 const CLASSIC_TYPE = 'AWS::Events::EventBus'
 
-// Declare this type here because older CDK versions don't include `aws-eventsv2`.
 /** A reference to a Custom Event Bus, such as a `CfnEventBus` from `aws-eventsv2`. */
 export interface IEventBusRef {
   /** Identifies the bus. */

@@ -173,7 +173,6 @@ export class DeployedOutbox {
       OUTBOX_CLUSTER_ARN: this.getOutput('ClusterArn'),
       OUTBOX_SECRET_ARN: this.getOutput('MasterSecretArn'),
       OUTBOX_DATABASE: DATABASE,
-      AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     })
   }
 

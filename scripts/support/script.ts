@@ -15,9 +15,6 @@ export interface ScriptResult {
 
 /** Runs a rig, stops everything it started and exits. The exit code is 1 after a violation or an error. */
 export async function runScript(name: string, run: (tools: RunTools) => Promise<ScriptResult>): Promise<never> {
-  // The SDK would print seven lines about Node.js 20.
-  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
-
   try {
     const { lines, violations, results } = await withTools(name, (tools) =>
       run({ ...tools, say: (line) => tools.say(`${Math.round(process.uptime())} s: ${line}`) }),
@@ -36,6 +33,6 @@ export async function runScript(name: string, run: (tools: RunTools) => Promise<
     console.error(`${name}: ${getFailureMessage(error)}`)
     recordResults([{ name, failure: getFailureMessage(error) }])
   }
-  // Node.js 20 can spin while closing the handles of exited processes.
+  // Don't wait for handles that a failed run left open.
   process.exit()
 }

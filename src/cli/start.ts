@@ -106,8 +106,6 @@ function writeToFile(text: string): void {
 
 /** Runs the CLI with this process's arguments, streams and signals, and sets the exit code. */
 export async function startCli(): Promise<void> {
-  // On Node.js 20, the SDK would add a seven-line warning to every command's output.
-  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
   watchOutputErrors()
   if (process.argv[2] === 'run') {
     keepHeapSmall()

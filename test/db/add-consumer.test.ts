@@ -30,7 +30,7 @@ function createShop(): OutboxRelay {
   const eventsByName = { stock: ['Placed', 'Canceled'], 'shop.billing': ['Placed'], 'shop.refunds': ['Refunded'] }
   for (const [name, events] of Object.entries(eventsByName)) {
     const handler = new LambdaFunction(scope, name, {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code: Code.fromInline('//'),
       timeout: Duration.seconds(30),

@@ -1,5 +1,5 @@
 // Writes generated values through a service's Data API client and reads them back. To vary them, set OUTBOX_SEED.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startServiceClient } from '../support/database/service-client.js'
 
@@ -145,7 +145,7 @@ describe.each(isMysql ? ['+00:00', '-05:00'] : ['UTC', 'America/New_York'])('in 
       }
     }
 
-    const property = fc.asyncProperty(kind.values, async (value) => {
+    const property = fc.property(kind.values, async (value) => {
       if (kind.isRejected?.(value) === true) {
         await expect(writeAndRead({ value })).rejects.toMatchObject({ kind: 'permanent' })
       } else {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, test } from 'vitest'
 import { examples } from '../rigs/model/examples.js'
 import { plans, type Plan } from '../rigs/model/plans.js'
@@ -40,7 +40,7 @@ async function getViolations(plan: Plan): Promise<ReadonlyMap<Rule, Error>> {
 /** Fails with the shortest plan that fast-check finds in `shrinkMs` after the first one has broken the rule. */
 async function expectToHold(rule: Rule): Promise<void> {
   let shrinkUntilMs = Infinity
-  const property = fc.asyncProperty(plans, async (plan) => {
+  const property = fc.property(plans, async (plan) => {
     const error = Date.now() < shrinkUntilMs ? (await getViolations(plan)).get(rule) : undefined
     if (error === undefined) {
       return

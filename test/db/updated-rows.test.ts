@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KEYWORDS, statements } from '../rigs/statements.js'
 import { startEngineDataApi } from '../support/database/engine-data-api.js'
@@ -24,7 +24,7 @@ test(
   `updatedRows equals the number of rows that a random Data API statement changed (OUTBOX_SEED=${seed})`,
   { timeout },
   async () => {
-    const property = fc.asyncProperty(statements(dialect), async (statement) => {
+    const property = fc.property(statements(dialect), async (statement) => {
       await query(`DELETE FROM ${items}`)
       await query(`INSERT INTO ${items} (id) VALUES (1), (2)`)
 

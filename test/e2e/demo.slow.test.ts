@@ -6,7 +6,7 @@ import { listDescendants, createTmpdir, stillAlive, type Tmpdir, type Process } 
 
 /** The demo takes 35 seconds on two idle cores. */
 const timeoutMs = 240_000
-/** In Node.js 24 and later, `fetch` honors these variables. */
+/** `fetch` honors these variables. */
 const unreachableProxy = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: 'http://127.0.0.1:1' }
 
 let tempDir: Tmpdir

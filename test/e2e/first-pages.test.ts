@@ -29,7 +29,7 @@ const getCode = (page: string, heading: string, language = 'ts') => blocksBelow(
 /** Replaces `NodejsFunction`, which would bundle a file that the guide doesn't provide. */
 class InlineFunction extends LambdaFunction {
   constructor(scope: Stack, id: string, { timeout }: { timeout: Duration }) {
-    super(scope, id, { timeout, runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code: Code.fromInline('0') })
+    super(scope, id, { timeout, runtime: Runtime.NODEJS_26_X, handler: 'index.handler', code: Code.fromInline('0') })
   }
 }
 

@@ -39,7 +39,7 @@ async function start(script: string): Promise<ChildProcess> {
     env: {
       ...process.env,
       TMPDIR: tempDir.directory,
-      // On Node.js 22 and later, npm would leave its own cache in the temporary directory.
+      // Otherwise, npm would leave its own cache in the temporary directory.
       NODE_DISABLE_COMPILE_CACHE: '1',
       npm_config_offline: 'true',
       npm_config_update_notifier: 'false',

@@ -8,7 +8,7 @@ import { otherStack, buildOutboxProps, getWarningIds } from './synthesis.js'
 
 function addFunction(scope: Stack): LambdaFunction {
   const code = Code.fromInline('exports.handler = () => {}')
-  return new LambdaFunction(scope, 'Orders', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+  return new LambdaFunction(scope, 'Orders', { runtime: Runtime.NODEJS_26_X, handler: 'index.handler', code })
 }
 
 describe('the warning that no service invokes the relay', () => {

@@ -23,7 +23,7 @@ import {
 
 const createFunction = (stack: Stack, changes = {}, id = 'Stock') =>
   new LambdaFunction(stack, id, {
-    runtime: Runtime.NODEJS_24_X,
+    runtime: Runtime.NODEJS_26_X,
     handler: 'index.handler',
     code: Code.fromInline('exports.handler = () => {}'),
     timeout: Duration.seconds(30),

@@ -39,7 +39,7 @@ function createShop(scope: App | Stage = temporaryApp(), consumerScope = scope) 
 
   function addConsumer(props: Partial<ConsumerQueueProps> = {}, consumerStack = stock) {
     const handler = new LambdaFunction(consumerStack, 'Handler', {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code: Code.fromInline('exports.handler = () => {}'),
       timeout: Duration.seconds(30),

@@ -13,7 +13,7 @@ import { otherStack } from './synthesis.js'
 export type ExistingApp = ReturnType<typeof createExistingApp>
 
 export const buildFunctionProps = () => ({
-  runtime: Runtime.NODEJS_24_X,
+  runtime: Runtime.NODEJS_26_X,
   handler: 'index.handler',
   code: Code.fromInline('//'),
   timeout: Duration.seconds(30),

@@ -80,7 +80,7 @@ function encrypt<Built>(stack: cdk.Stack, way: Way, key: IKey, build: (prop: IKe
 
 function createConsumer(stack: cdk.Stack, source: 'bus' | 'topic' | IEventBus, encryptionKey?: IKey) {
   const code = Code.fromInline('exports.handler = () => {}')
-  const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+  const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_26_X, handler: 'index.handler', code })
   const importTopic = (id: string) => Topic.fromTopicArn(stack, id, `arn:aws:sns:eu-central-1:111122223333:${id}`)
   const from = source === 'bus' ? new EventBus(stack, 'Orders') : source === 'topic' ? importTopic('orders') : source
   const props = {

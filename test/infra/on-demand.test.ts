@@ -172,7 +172,7 @@ it.each(['on-demand', 'drain'] as const)(
     const code = Code.fromInline('exports.handler = () => {}')
     for (const scope of [stack, later]) {
       const orders = new LambdaFunction(scope, 'Orders', {
-        runtime: Runtime.NODEJS_24_X,
+        runtime: Runtime.NODEJS_26_X,
         handler: 'index.handler',
         code,
       })

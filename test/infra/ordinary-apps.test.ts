@@ -462,13 +462,13 @@ it.each([
   expect(getWarningIds(stack)).toEqual(ids)
 })
 
-it('importing the CDK constructs throws if aws-cdk-lib is older than 2.233.0', async () => {
+it('importing the CDK constructs throws if aws-cdk-lib is older than 2.277.0', async () => {
   const loaded = Reflect.get(cdk.Stack, Symbol.for('jsii.rtti')) as { version: string }
   const { version } = loaded
   onTestFinished(() => void Object.assign(loaded, { version }))
-  loaded.version = '2.230.0'
+  loaded.version = '2.276.0'
   // The query string bypasses the module cache so that the check runs again.
   const check = '../../lib/shared/cdk-version.js?again'
 
-  await expect(import(check)).rejects.toThrow('aws-cdk-lib is 2.230.0, but aurora-outbox-relay/cdk needs 2.233.0')
+  await expect(import(check)).rejects.toThrow('aws-cdk-lib is 2.276.0, but aurora-outbox-relay/cdk needs 2.277.0')
 })

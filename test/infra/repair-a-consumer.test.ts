@@ -23,7 +23,7 @@ function createShopWithConsumers() {
 
   const addConsumer = (scope: Stack, from: EventBus | Topic) => {
     const handler = new LambdaFunction(scope, 'Handler', {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'a.b',
       code: Code.fromInline('//'),
     })

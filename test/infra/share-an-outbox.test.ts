@@ -35,7 +35,7 @@ async function synthesizeOwner(profile: 'continuous' | 'on-demand') {
 async function synthesizeTeam(steps: (string | undefined)[]) {
   const stack = otherStack()
   const code = Code.fromInline('//')
-  const invoices = new LambdaFunction(stack, 'Handler', { runtime: Runtime.NODEJS_24_X, handler: 'a.b', code })
+  const invoices = new LambdaFunction(stack, 'Handler', { runtime: Runtime.NODEJS_26_X, handler: 'a.b', code })
   const { cluster } = buildOutboxProps(stack, {}, 'Own')
   const template = await synthesize(stack, steps, { invoices, cluster, alarmTopic: new Topic(stack, 'Alarms') })
 

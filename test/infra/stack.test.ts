@@ -19,14 +19,14 @@ const functions = {
 }
 
 describe('the Lambda functions', () => {
-  it('all run Node.js 24 on arm64 and retain their logs for 30 days', () => {
+  it('all run Node.js 26 on arm64 and retain their logs for 30 days', () => {
     const template = exampleTemplate()
     const groups = getResourcesByType(template, 'AWS::Logs::LogGroup')
     const allFunctions = Object.values(getResourcesByType(template, 'AWS::Lambda::Function'))
 
     expect(allFunctions.length).toBeGreaterThanOrEqual(4)
     for (const { Properties } of allFunctions) {
-      expect(Properties).toMatchObject({ Runtime: 'nodejs24.x', Architectures: ['arm64'], Handler: 'index.handler' })
+      expect(Properties).toMatchObject({ Runtime: 'nodejs26.x', Architectures: ['arm64'], Handler: 'index.handler' })
     }
 
     const usedGroupIds = allFunctions.map(

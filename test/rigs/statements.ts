@@ -1,6 +1,6 @@
 // Generates statements with SQL keywords in places where they have no meaning: parameters, identifiers, literals and
 // comments. `test/db/updated-rows.test.ts` runs them.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 export type Dialect = 'mysql' | 'postgres' | 'postgres-17'
 

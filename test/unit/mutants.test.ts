@@ -1,5 +1,5 @@
 import { strictEqual } from 'node:assert'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { mutated, resolveTestProject, withTwin, type Killer } from '../rigs/mutants/mutant.js'
 import { isAssertion, readReport } from '../rigs/mutants/test-run.js'
@@ -65,9 +65,9 @@ describe('a mutation test run', () => {
     ['throws a SyntaxError', false, () => JSON.parse('{') as unknown],
     ['gets a database error', false, () => Promise.reject(new Error('column "x" does not exist'))],
   ])('counts a property that %s as a failed assertion: %s', async (_, expected, predicate) => {
-    const property = fc.asyncProperty(fc.nat(), async () => (await predicate()) !== false)
+    const property = fc.property(fc.nat(), async () => (await predicate()) !== false)
 
-    const message = await fc.assert(property, { includeErrorInReport: true }).then(String, String)
+    const message = await fc.assert(property).then(String, String)
 
     expect(message).toContain('Property failed after')
     expect(isAssertion({ message })).toBe(expected)

@@ -7,7 +7,7 @@ import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs'
 export function addFunction(stack: Stack, id: string, file: string, timeout = Duration.seconds(30)) {
   return new NodejsFunction(stack, id, {
     entry: fileURLToPath(new URL(`../src/${file}`, import.meta.url)),
-    runtime: Runtime.NODEJS_24_X,
+    runtime: Runtime.NODEJS_26_X,
     architecture: Architecture.ARM_64,
     memorySize: 512,
     timeout,

@@ -124,7 +124,7 @@ function createFunction(scope: Construct, id: string, fileName: string, timeoutS
     entry: fileURLToPath(new URL(fileName, import.meta.url)),
     role,
     logGroup,
-    runtime: Runtime.NODEJS_24_X,
+    runtime: Runtime.NODEJS_26_X,
     architecture: Architecture.ARM_64,
     memorySize: 512,
     timeout: Duration.seconds(timeoutSeconds),

@@ -53,7 +53,7 @@ function findReason(fullMessage: string, value: unknown): string | undefined {
   return listData(value).flatMap(listSpellings).some(isQuoted) ? undefined : expectation.trimEnd().replace(/[,:;]$/, '')
 }
 
-/** ArkType introduces multiple problems with `card ("4111") must be...`. That value might have been transformed. */
+/** ArkType 2 introduces multiple problems with `card ("4111") must be...`. That value might have been transformed. */
 function removeListedValue(message: string): string {
   const start = message.search(/\((?!was )/)
   const end = message.lastIndexOf(') must be...')

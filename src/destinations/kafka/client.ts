@@ -3,7 +3,7 @@ import type * as Signer from 'aws-msk-iam-sasl-signer-js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
 
-const PACKAGE = '@platformatic/kafka@2.15.0'
+const PACKAGE = '@platformatic/kafka@2.20.0'
 
 export type KafkaClient = Pick<
   typeof Kafka,
@@ -15,16 +15,8 @@ export type KafkaClient = Pick<
   | 'protocolErrorsCodesById'
 >
 
-/** @throws ConfigurationError if the client is not installed, or does not run on this version of Node.js. */
-export async function loadClient(nodeVersion = process.versions.node): Promise<KafkaClient> {
-  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number)
-  if (!((major === 22 && minor >= 22) || (major === 24 && minor >= 6) || major > 24)) {
-    throw new ConfigurationError(
-      'node',
-      `A Kafka destination requires Node.js 22 (22.22 or later) or Node.js 24.6 or later, but found ${nodeVersion}`,
-    )
-  }
-
+/** @throws ConfigurationError if the client is not installed. */
+export async function loadClient(): Promise<KafkaClient> {
   try {
     const client = await import('@platformatic/kafka')
     checkClientVersion(client.clientSoftwareVersion as string | undefined)

@@ -6,9 +6,8 @@ import type {
   Connection,
   ConnectionOptions,
   MessageRecord,
-  metadataV12,
-  produceV11,
 } from '@platformatic/kafka'
+import type { metadataV12, produceV11 } from '@platformatic/kafka/apis'
 import type { PublishResult } from '../../core/model/outcome.js'
 import type { Message } from '../../core/ports/index.js'
 import { systemClock } from '../../platform/system-clock.js'

@@ -24,9 +24,8 @@ export function buildLambdaEnvironment(functionName: string, endpointUrl: string
     AWS_LAMBDA_FUNCTION_MEMORY_SIZE: String(MEMORY_MB),
     AWS_LAMBDA_LOG_GROUP_NAME: `/aws/lambda/${functionName}`,
     AWS_LAMBDA_LOG_STREAM_NAME: `local/[$LATEST]${randomUUID().replaceAll('-', '')}`,
-    AWS_EXECUTION_ENV: 'AWS_Lambda_nodejs24.x',
+    AWS_EXECUTION_ENV: 'AWS_Lambda_nodejs26.x',
     // The SDK's warning is irrelevant because the local Node.js version may be older than the deployed runtime.
-    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     _HANDLER: 'index.handler',
   }
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { buildErrorResponse, buildJsonResponse, parseResourceName, text } from '../protocol/service-call.js'
+import { buildErrorResponse, buildJsonResponse, text } from '../protocol/service-call.js'
 import type { ServiceResponse } from '../shared/service.js'
 import type { SqsMessage, SqsQueue, SqsStore } from './fauxqs-package.js'
 import { oldestFirst } from './receiving.js'
@@ -35,8 +35,8 @@ export function recordDeadLetters(queue: SqsQueue): void {
 }
 
 /**
- * Implements `StartMessageMoveTask` and `ListMessageMoveTasks`, which fauxqs doesn't support. Tasks complete
- * synchronously.
+ * Implements `StartMessageMoveTask` and `ListMessageMoveTasks`. Unlike SQS, fauxqs would keep a moved message's ID and
+ * sequence number. Tasks complete synchronously.
  */
 export function handleMoveTask(
   store: SqsStore,
@@ -54,7 +54,7 @@ export function handleMoveTask(
     return buildJsonResponse('sqs', { Results: previousTasks.slice(0, Number(MaxResults)) })
   }
 
-  if (listSourceQueues(store, from).length === 0) {
+  if (store.deadLetterSourceQueues(from.arn).length === 0) {
     return buildInvalidParameterResponse('Source queue must be configured as a Dead Letter Queue.')
   }
   if (to === undefined && text(DestinationArn) !== '') {
@@ -69,23 +69,6 @@ export function handleMoveTask(
     ...previousTasks,
   ])
   return buildJsonResponse('sqs', { TaskHandle: randomUUID() })
-}
-
-/** Implements `ListDeadLetterSourceQueues`, which fauxqs doesn't support. */
-export function handleListSourceQueues(store: SqsStore, queueUrl: unknown): ServiceResponse {
-  const queue = store.listQueues().find(({ arn }) => parseResourceName(arn) === parseResourceName(queueUrl))
-  if (queue === undefined) {
-    return buildErrorResponse('sqs', { name: 'QueueDoesNotExist', status: 400, message: 'The queue does not exist.' })
-  }
-  return buildJsonResponse('sqs', {
-    queueUrls: listSourceQueues(store, queue).map(({ arn }) => parseResourceName(arn)),
-  })
-}
-
-function listSourceQueues(store: SqsStore, { arn }: SqsQueue): readonly SqsQueue[] {
-  return store
-    .listQueues()
-    .filter(({ attributes }) => attributes['RedrivePolicy']?.includes(JSON.stringify(arn)) === true)
 }
 
 /** Redrives all currently receivable messages. Stops at the first message that has no target queue. */

@@ -7,9 +7,10 @@ import { OTLPTraceExporter as ProtobufExporter } from '@opentelemetry/exporter-t
 import {
   defaultResource,
   detectResources,
-  envDetector,
   type Resource,
+  resourceAttributesEnvDetector,
   resourceFromAttributes,
+  serviceNameEnvDetector,
 } from '@opentelemetry/resources'
 import { BatchSpanProcessor, type ReadableSpan, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace'
 import type { OpenTelemetry } from './api.js'
@@ -96,7 +97,7 @@ export function createOtlpSdk(options: OtlpSdkOptions): OtlpSdk {
 }
 
 function buildResource({ resource, onIgnored }: OtlpSdkOptions): Resource {
-  const detected = detectResources({ detectors: [envDetector] })
+  const detected = detectResources({ detectors: [resourceAttributesEnvDetector, serviceNameEnvDetector] })
   // The detector silently drops the whole variable if one of its entries is malformed.
   const hasEntries = /[^\s,]/.test(
     (process.env['OTEL_RESOURCE_ATTRIBUTES'] ?? '').replace(/(^|,)\s*service\.name=[^,]*/, ''),

@@ -1,6 +1,6 @@
 // Generates tables and rows, adopts each table, inserts more, and compares the outcome with a model and with a copy of
 // the table.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { startAdoptionRig, type Client } from '../../support/database/adoption-rig.js'
 
@@ -70,11 +70,13 @@ const kinds = [
   { id: 'composite', idempotency: 'given', mark: 'time', where: 'worker' },
   { id: 'noKey', idempotency: 'perTenant', mark: 'time', where: 'none' },
 ] as const
-const examples = kinds.map((kind, index): [Case] => {
-  const sampleRows = fc.sample(fc.noBias(rows), { seed: index, numRuns: 36 })
-  const statements = Array.from({ length: 8 }, (_, at) => sampleRows.slice(12 + 3 * at, 15 + 3 * at))
-  return [{ ...kind, isOrdered: true, existing: sampleRows.slice(0, 12), statements }]
-})
+const examples = await Promise.all(
+  kinds.map(async (kind, index): Promise<[Case]> => {
+    const sampleRows = await fc.sample(fc.noBias(rows), { seed: index, numRuns: 36 })
+    const statements = Array.from({ length: 8 }, (_, at) => sampleRows.slice(12 + 3 * at, 15 + 3 * at))
+    return [{ ...kind, isOrdered: true, existing: sampleRows.slice(0, 12), statements }]
+  }),
+)
 
 function insertSql(table: string, { id }: Case, batch: readonly Row[]): string {
   const uuid = (n: number): string => `00000000-0000-4000-8000-${String(n).padStart(12, '0')}`
@@ -234,7 +236,7 @@ it(
   { timeout: 120_000 + tableCount * 10_000 },
   async () => {
     const service = await rig.service()
-    const property = fc.asyncProperty(cases, async (scenario) => {
+    const property = fc.property(cases, async (scenario) => {
       const { pending, added, outcome } = await runScenario(service, scenario)
       expect(outcome).toMatchObject(expectedOutcome(scenario, pending, added))
     })

@@ -44,7 +44,9 @@ export function invocation({ graceMs = 60_000, answerMs = 100 } = {}) {
   const remainingMs = 600_000
   const timers = vi.spyOn(globalThis, 'setTimeout')
   const delays: Record<number, number> = { 500: graceMs, 100: answerMs }
-  timers.mockImplementation((fire, delay = 0, ...rest) => realSetTimeout(fire, delays[delay] ?? delay, ...rest))
+  timers.mockImplementation((fire, delay = 0, ...rest: unknown[]) =>
+    realSetTimeout(fire, delays[delay] ?? delay, ...rest),
+  )
   onTestFinished(() => timers.mockRestore())
 
   const expire = () => timers.mock.calls.findLast(([, delay]) => delay === remainingMs - 1_000)![0]()

@@ -1,5 +1,5 @@
 import type { RDSDataClient } from '@aws-sdk/client-rds-data'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { SqlParameter, SqlStatement } from '../../../src/core/ports/index.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
@@ -61,7 +61,7 @@ const readIds = async () =>
 describe('Data API result values', () => {
   test('any 64-bit integer keeps every digit', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
+      fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
         const { rows } = await database.execute(read('SELECT CAST(:value AS bigint) AS value', { value }))
         expect(rows).toEqual([{ value }])
       }),
@@ -74,7 +74,7 @@ describe('Data API result values', () => {
 
   test('any text keeps every character', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\0', '')),
         async (text) => {
           const { rows } = await database.execute(

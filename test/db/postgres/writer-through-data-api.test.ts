@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { InvalidEventError } from '../../../src/core/model/errors.js'
 import { createOutbox, type NewEvent } from '../../../src/client/drivers/data-api.js'
@@ -71,7 +71,7 @@ describe("the writer's fields", () => {
   test('any JSON value is stored as JSON.stringify encodes it', async () => {
     const values = fc.jsonValue({ stringUnit: 'binary' }).filter((value) => typeof value !== 'string')
     await fc.assert(
-      fc.asyncProperty(values, async (payload) => {
+      fc.property(values, async (payload) => {
         const [id] = await write({ eventType: 'Any', payload })
         expect((await readRow(id))?.['payload']).toBe(JSON.stringify(payload))
       }),
@@ -109,7 +109,7 @@ describe("the writer's validation", () => {
 
   test('rejects exactly the events that the table would reject', async () => {
     await fc.assert(
-      fc.asyncProperty(events, async (event) => {
+      fc.property(events, async (event) => {
         const byWriter = await write(event).then(
           () => 'taken',
           (error: unknown) => (error instanceof InvalidEventError ? 'refused' : `failed: ${String(error)}`),

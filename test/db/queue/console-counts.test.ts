@@ -1,6 +1,6 @@
 // Lists, cards and actions count events with separate SQL. This test checks that they agree on generated outboxes.
 import { randomUUID } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, test } from 'vitest'
 import type { CallName, Calls, Intent, View } from '../../../src/console/contract.js'
 import { handleCall } from '../../../src/console/handlers.js'
@@ -144,7 +144,7 @@ test("every card's and list's count equals its action's preview, even if events 
   })
   let comparedEvents = 0
 
-  const property = fc.asyncProperty(scenario, async ({ steps, renamesAfterSteps, outageCode, filter, laterSteps }) => {
+  const property = fc.property(scenario, async ({ steps, renamesAfterSteps, outageCode, filter, laterSteps }) => {
     await rig.clear(['spare'], [])
     let destination = renamesAfterSteps === null ? 'a' : 'old'
     await configure(destination)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { coversPattern } from '../../../src/core/model/route.js'
 import { startQueueRig } from '../../support/database/queue-rig.js'
@@ -48,7 +48,7 @@ describe('coversPattern', () => {
     const scenarios = patterns.chain((pattern) => fc.tuple(fc.constant(pattern), typesResembling(pattern)))
 
     await fc.assert(
-      fc.asyncProperty(scenarios, async ([pattern, types]) => {
+      fc.property(scenarios, async ([pattern, types]) => {
         await rig.configure(DESTINATIONS, [
           { eventType: pattern, to: 'matched' },
           { eventType: '*', to: 'other' },
@@ -66,7 +66,7 @@ describe('coversPattern', () => {
       .chain(([first, later]) => fc.tuple(fc.constant(first), fc.constant(later), typesResembling(later)))
 
     await fc.assert(
-      fc.asyncProperty(scenarios, async ([first, later, types]) => {
+      fc.property(scenarios, async ([first, later, types]) => {
         await rig.configure(DESTINATIONS, [
           { eventType: first, to: 'other' },
           { eventType: later, to: 'matched' },

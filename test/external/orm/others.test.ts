@@ -1,4 +1,4 @@
-// These libraries run only in `check:full`. MikroORM needs Node.js 22 or later.
+// These libraries run only in `check:full`.
 import { RDSData } from '@aws-sdk/client-rds-data'
 import { MikroORM as MysqlOrm } from '@mikro-orm/mysql'
 import { EntitySchema, MikroORM, type EntityManager } from '@mikro-orm/postgresql'

@@ -27,7 +27,6 @@ export function startCommand(
     ...buildEmulatorEnvironment(endpoint),
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,
-    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     ...variables,
   }
   const child = spawn('npm', ['run', '--silent', 'account-check', '--', ...args], {

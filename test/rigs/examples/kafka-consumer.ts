@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { withTools } from '../../../scripts/support/cleanup.js'
-import { loadClient } from '../../../src/destinations/kafka/client.js'
 import { startLocalStack } from '../../../src/local/stack.js'
 import { startKafka } from '../../support/destinations/kafka.js'
 
@@ -19,7 +18,6 @@ export async function checkKafkaConsumer(
   customer: string,
   consume: KafkaConsumer,
 ): Promise<void> {
-  await loadClient()
   await withTools('examples', async (tools) => {
     const kafka = await startKafka()
     tools.atEnd(() => kafka.stop())

@@ -4,7 +4,7 @@
 // Usage: `npx tsx test/rigs/examples/run.ts [name...]`. By default, all examples run.
 //
 // Requires PHP with PDO and Illuminate, Python, Go, a JDK, Maven and `mysqld` on the PATH. Other dependencies are
-// installed in a temporary folder. The Spring example also consumes from Kafka, which requires Node.js 24.
+// installed in a temporary folder. The Spring example also consumes from Kafka.
 // `php-own-table` and `spring-own-table` are adopted under load.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -17,6 +17,12 @@ interface IntendedDifference {
 const intendedDifferences: readonly IntendedDifference[] = [
   {
     release: 'c23bd736',
+    reason: 'The functions run on Node.js 26.',
+    combination: /^/,
+    location: /\.Resources\.\w+\.Properties\.Runtime$/,
+  },
+  {
+    release: 'c23bd736',
     reason: 'Each queue destination has a lag alarm.',
     combination: /^(ordered|direct) /,
     location: /\.Resources\.\w*ConsumerLagAlarmbilling\w+$/,

@@ -41,11 +41,6 @@ const exceptions: readonly Exception[] = [
     problem: /^throws: Stack .* cannot reference \{Remote\/Billing/,
   },
   {
-    reason: "Documented limit: older CDK versions can't refer to a queue in another account.",
-    combination: / otherAccount$/,
-    problem: /^throws: .*\{\S*Remote\/Billing.* only supported for stacks deployed to the same account/,
-  },
-  {
     reason: "Documented limit: an alarm for a queue in a writer's stack can form a cycle.",
     combination: / (stacks|agnosticStacks|nestedSiblings) queueAlarm$/,
     problem:

@@ -116,7 +116,7 @@ export class Host {
 
   addFunction(id: string, props?: Partial<FunctionProps>): LambdaFunction {
     return new LambdaFunction(this.scopes.service, id, {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code: Code.fromInline('//'),
       timeout: Duration.seconds(30),

@@ -1,6 +1,6 @@
 // Runs a short writer and inbox contract against each database library's oldest version, its newest version and any
 // that failed in the past. Then runs the randomized library test on the newest versions, and applies the printed
-// scripts using the libraries' migrators. Requires Node.js 24, `mysqld` on the PATH and `npm run build`.
+// scripts using the libraries' migrators. Requires `mysqld` on the PATH and `npm run build`.
 //
 //   npx tsx test/rigs/libraries/run.ts [--only contract|plans|comparison|migrators] [--build FOLDER] [--cache FOLDER]
 //     [kysely prisma@6.19.0 ...]

@@ -1,5 +1,5 @@
 // A plan is a list of steps. Each step specifies an action and its input.
-import fc, { type Random } from 'fast-check'
+import * as fc from 'fast-check'
 import type { Action } from './actions/action.js'
 import { cleanUp, erase, monitor } from './actions/jobs.js'
 import { acknowledge, discard, pause, redrive, release, replay, reroute, send } from './actions/operator.js'
@@ -58,7 +58,7 @@ interface Progress {
 
 /** Shrinks incrementally. fast-check's arrays start over after each success, which is too slow with a database. */
 class Plans extends fc.Arbitrary<Plan> {
-  generate(random: Random): fc.Value<Plan> {
+  generate(random: fc.Random): fc.Value<Plan> {
     return new fc.Value(anyPlan.generate(random, undefined).value, undefined)
   }
 
@@ -66,12 +66,13 @@ class Plans extends fc.Arbitrary<Plan> {
     return Array.isArray(value)
   }
 
-  shrink(
+  *shrink(
     plan: Plan,
     progress: Progress = { size: Math.ceil(plan.length / 2), end: plan.length },
-  ): fc.Stream<fc.Value<Plan>> {
-    const singleSteps = { size: 1, end: plan.length }
-    return fc.stream(withFewerSteps(plan, progress)).join(withSimplerInput(plan), withFewerSteps(plan, singleSteps))
+  ): Generator<fc.Value<Plan>> {
+    yield* withFewerSteps(plan, progress)
+    yield* withSimplerInput(plan)
+    yield* withFewerSteps(plan, { size: 1, end: plan.length })
   }
 }
 

@@ -54,7 +54,7 @@ function createProgram(sources: ReadonlyMap<string, string>): TypeScript.Program
   const options: TypeScript.CompilerOptions = {
     module: ts.ModuleKind.Preserve,
     jsx: ts.JsxEmit.Preserve,
-    lib: ['lib.es2023.d.ts'],
+    lib: ['lib.es2025.d.ts'],
     types: [],
   }
   const host = ts.createCompilerHost(options)

@@ -49,7 +49,7 @@ function createCluster(stack: Stack): DatabaseCluster {
 function createHandler(stack: Stack, id: string): LambdaFunction {
   const code = Code.fromInline('exports.handler = () => {}')
   return new LambdaFunction(stack, id, {
-    runtime: Runtime.NODEJS_22_X,
+    runtime: Runtime.NODEJS_26_X,
     handler: 'index.handler',
     code,
     timeout: Duration.seconds(30),

@@ -11,7 +11,7 @@ import type { Step } from '../../../scripts/support/steps.js'
 import { openWorkspace } from '../../../scripts/support/workspace.js'
 
 /** The oldest version that the oldest CDK supports. */
-const OLDEST_CONSTRUCTS = '10.0.0'
+const OLDEST_CONSTRUCTS = '10.5.0'
 const APP = path.resolve('test/rigs/oldest-cdk/app.ts')
 
 const { directory, run, finish } = await openWorkspace()
@@ -123,18 +123,6 @@ const steps: readonly Step[] = [
       const ids = messages.match(/(?<=\[ack: aurora-outbox-relay:)[^\]]+/g) ?? []
       assert.deepStrictEqual([...new Set(ids)], ['visibilityTimeoutTooShort'])
       return Promise.resolve('visibilityTimeoutTooShort')
-    },
-  },
-  {
-    name: 'cluster.create reports that it requires a newer CDK version',
-    async check() {
-      const program = `
-        const { OutboxRelayStack, readStackConfig } = require('${manifest.name}/cdk')
-        const config = readStackConfig('node_modules/${manifest.name}/examples/config/minimal.json')
-        try { new OutboxRelayStack(undefined, 'shop', { config }) } catch (error) { console.log(error.message) }`
-      const printed = await run(project, [process.execPath, '--input-type=commonjs', '--eval', program])
-      assert.match(printed, /^aws-cdk-lib is [\d.]+, but cluster\.create needs 2\.276\.0 or later/m)
-      return printed
     },
   },
 ]

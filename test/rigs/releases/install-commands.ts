@@ -35,7 +35,7 @@ const registry = await run(root, ['npm', 'config', 'get', 'registry', '--silent'
 const NPX_CLI = `npx --no-install ${manifest.name}`
 const NPM_10: PackageManager = {
   name: 'npm',
-  packages: 'npm@10 node@20',
+  packages: 'npm@10 node@26',
   reinstall: 'npm ci',
   node: 'node',
   cli: NPX_CLI,
@@ -44,14 +44,14 @@ const MANAGERS: readonly PackageManager[] = [
   NPM_10,
   {
     name: 'pnpm',
-    packages: 'pnpm@12 node@24',
+    packages: 'pnpm@12 node@26',
     reinstall: 'pnpm install --frozen-lockfile',
     node: 'node',
     cli: NPX_CLI,
   },
   {
     name: 'Yarn 1',
-    packages: 'yarn@1 node@24',
+    packages: 'yarn@1 node@26',
     reinstall: 'yarn install --frozen-lockfile',
     node: 'node',
     cli: NPX_CLI,
@@ -60,7 +60,7 @@ const MANAGERS: readonly PackageManager[] = [
   },
   {
     name: 'Yarn 4',
-    packages: '@yarnpkg/cli-dist@4 node@24',
+    packages: '@yarnpkg/cli-dist@4 node@26',
     reinstall: 'yarn install --immutable',
     node: 'yarn node',
     cli: 'yarn outbox',
@@ -74,7 +74,7 @@ const MANAGERS: readonly PackageManager[] = [
   },
   {
     name: 'Bun',
-    packages: 'bun@1 node@24',
+    packages: 'bun@1 node@26',
     reinstall: 'bun install --frozen-lockfile',
     node: 'node',
     cli: NPX_CLI,

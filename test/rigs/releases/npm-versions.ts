@@ -13,8 +13,8 @@ import { findCodeBlocks } from '../../support/manual/code-blocks.js'
 import { buildShellVariables, createProject } from './fresh-project.js'
 
 const TOOLCHAINS = [
-  { node: 20, npm: 10 },
-  { node: 24, npm: 12 },
+  { node: 26, npm: 10 },
+  { node: 26, npm: 12 },
 ] as const
 type Toolchain = (typeof TOOLCHAINS)[number]
 

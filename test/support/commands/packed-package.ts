@@ -138,7 +138,6 @@ function buildEnvironment(tempFolder: string): Record<string, string | undefined
     ...Object.fromEntries(inheritedVariables),
     TMPDIR: tempFolder,
     AWS_EC2_METADATA_DISABLED: 'true',
-    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     CDK_VALIDATION: 'false',
     // Nothing listens on this port.
     HTTP_PROXY: 'http://127.0.0.1:9',

@@ -149,7 +149,7 @@ export async function startShopAccount() {
     const stack = createStack('Service')
     const code = Code.fromInline('// The test logs in with the environment of this function.')
     const service = new LambdaFunction(stack, 'ServiceFunction', {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code,
     })

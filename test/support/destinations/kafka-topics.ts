@@ -1,11 +1,5 @@
-import {
-  alterClientQuotasV1,
-  Connection,
-  createTopicsV7,
-  fetchV12,
-  metadataV12,
-  type RecordsBatch,
-} from '@platformatic/kafka'
+import { Connection, type RecordsBatch } from '@platformatic/kafka'
+import { alterClientQuotasV1, createTopicsV7, fetchV12, metadataV12 } from '@platformatic/kafka/apis'
 import { waitFor } from '../../../scripts/support/poll.js'
 
 const TIMEOUT_MS = 120_000

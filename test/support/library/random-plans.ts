@@ -1,5 +1,5 @@
 // Generates plans. Each family concentrates on combinations that the ordinary plans would seldom form.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { ControlAction, Loss, Plan, PlannedFault, Role, Sender, SqlComment, Step, WriteStep } from './plans.js'
 
 const { constant, constantFrom, record } = fc

@@ -1,5 +1,5 @@
 // Selects the drivers and seeded plans for library.test.ts and library-comparison.slow.test.ts.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { InstalledService } from '../../rigs/libraries/plans.js'
 import { buildRelease } from '../../rigs/releases/build-release.js'
 import type { PlanDatabase } from './database.js'
@@ -104,7 +104,7 @@ async function checkPlans(
   check: (plan: Plan) => Promise<void>,
 ): Promise<void> {
   let shrinkUntilMs = Infinity
-  const property = fc.asyncProperty(arbitraryPlans, async (plan) => {
+  const property = fc.property(arbitraryPlans, async (plan) => {
     if (Date.now() > shrinkUntilMs) {
       return
     }
@@ -113,5 +113,8 @@ async function checkPlans(
       throw error
     })
   })
-  await fc.assert(property, { ...options, plugins: [fc.unbiased()], includeErrorInReport: true })
+  await fc.assert(property, {
+    ...options,
+    plugins: [fc.unbiased(), fc.defaultReporter({ includeErrorInReport: true })],
+  })
 }

@@ -22,7 +22,7 @@ export function createShopStack(parent: string, example: string): Stack {
   const stack = new Stack(createApp(mkdtempSync(path.join(parent, 'assembly-'))), 'Shop')
   const createFunction = (id: string) =>
     new lambda.Function(stack, id, {
-      runtime: lambda.Runtime.NODEJS_24_X,
+      runtime: lambda.Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code: lambda.Code.fromInline('exports.handler = () => {}'),
     })

@@ -41,7 +41,7 @@ export async function createCertificateAuthority(): Promise<CertificateAuthority
     const [certFile, keyFile] = [`${base}.crt`, `${base}.key`]
 
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
-    const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+    const key = privateKey.export({ type: 'pkcs8', format: 'pem' })
     await writeFile(keyFile, key, { mode: 0o600 })
 
     await writeFile(`${base}.ext`, extensions.join('\n'))

@@ -124,7 +124,7 @@ export class CdkShop {
     const queuePaths = new Map<string, string>()
     for (const [name, { events, order = 'fifo', hasReplayDestination }] of Object.entries(consumers)) {
       const handler = new LambdaFunction(stack, `Handler-${name}`, {
-        runtime: Runtime.NODEJS_24_X,
+        runtime: Runtime.NODEJS_26_X,
         handler: 'index.handler',
         code: Code.fromInline('//'),
         timeout: Duration.seconds(30),

@@ -32,7 +32,5 @@ export function isolateEnvironment(environment: NodeJS.ProcessEnv): void {
     AWS_SHARED_CREDENTIALS_FILE: devNull,
     AWS_EC2_METADATA_DISABLED: 'true',
     CDK_DISABLE_VERSION_CHECK: '1',
-    // On Node.js 20, each process would print this seven-line warning.
-    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
   })
 }

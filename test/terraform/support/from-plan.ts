@@ -52,7 +52,12 @@ export function readPlannedDeployment(resources: readonly PlannedResource[], nam
 
       return {
         description: lambda.description,
-        runtime: [lambda.runtime, lambda.architectures, lambda.handler],
+        // AWS provider 6.46 rejects the constructs' runtime, so the module uses the previous one.
+        runtime: [
+          lambda.runtime === 'nodejs24.x' ? 'nodejs26.x' : lambda.runtime,
+          lambda.architectures,
+          lambda.handler,
+        ],
         timeout: lambda.timeout,
         memory: lambda.memory_size,
         concurrency: lambda.reserved_concurrent_executions === -1 ? undefined : lambda.reserved_concurrent_executions,

@@ -120,6 +120,12 @@ describe('the error for an invalid payload', () => {
     ['a value shortened with dots', quoteAs('"jane 4111..." is unknown'), { card: 'jane 4111 1111' }, 'payload.card'],
     ['a value shortened with an ellipsis', quoteAs('jane 4111… is unknown'), { card: 'jane 4111 11' }, 'payload.card'],
     ['two problems in an ArkType object', twoProblems, { card: '1) must be... jane' }, 'payload'],
+    [
+      'a value that ArkType 2 transformed',
+      quoteAs('card ("jane 4111") must be...\n  ◦ digits'),
+      { card: 'JANE 4111' },
+      'payload.card',
+    ],
     ['two ArkType rules after a transformation', lowercasedCard, { card: 'JANE 4111' }, 'payload.card'],
     [
       'a long key that ArkType prints unquoted',
@@ -167,7 +173,13 @@ describe('the error for an invalid payload', () => {
       'https://shop.',
     ],
     ['a word of the message', quoteAs('a refund needs a paid order'), { card: 'refund' }, 'a refund needs a paid'],
-    ['two problems in an ArkType object', twoProblems, { card: '4111' }, 'invalid: must be...\n  ◦ paid\n  ◦ signed'],
+    ['two problems in an ArkType object', twoProblems, { card: '4111' }, 'invalid: must be paid'],
+    [
+      'two problems in ArkType 2',
+      quoteAs('card ("4111") must be...\n  ◦ paid\n  ◦ signed'),
+      { card: '4111' },
+      'card must be...\n  ◦ paid\n  ◦ signed',
+    ],
     ['a short key', z.record(z.string(), z.number().max(100)), { 1: 200 }, '<=100'],
     ['a long array', z.array(z.number()).max(1000), Array.from({ length: 2000 }, () => 1), '<=1000 items'],
     [

@@ -1,13 +1,6 @@
 import { runInThisContext } from 'node:vm'
-import {
-  context,
-  createTraceState,
-  INVALID_SPAN_CONTEXT,
-  propagation,
-  type SpanContext,
-  trace,
-} from '@opentelemetry/api'
-import { suppressTracing } from '@opentelemetry/core'
+import { context, INVALID_SPAN_CONTEXT, propagation, type SpanContext, trace } from '@opentelemetry/api'
+import { suppressTracing, TraceState } from '@opentelemetry/core'
 import { build } from 'esbuild'
 import type { ClientBase } from 'pg'
 import { expect, it, vi } from 'vitest'
@@ -42,7 +35,7 @@ it('the writer adds the active trace context without its baggage', async () => {
   registerSdk()
   const headers = Object.freeze({ tenant: 't1' })
   const baggage = propagation.setBaggage(context.active(), propagation.createBaggage({ user: { value: 'zoe' } }))
-  const traced = { ...active, traceState: createTraceState('vendor=1') }
+  const traced = { ...active, traceState: new TraceState('vendor=1') }
 
   expect(await context.with(baggage, () => withSpan(traced, () => writeEvent(headers)))).toEqual({
     tenant: 't1',
@@ -63,7 +56,7 @@ it.each(['traceparent', 'TraceParent', 'trace-parent'])(
   "the writer keeps an event's own %s header without adding trace state",
   async (name) => {
     registerSdk()
-    const traced = { ...active, traceState: createTraceState('vendor=1') }
+    const traced = { ...active, traceState: new TraceState('vendor=1') }
 
     expect(await withSpan(traced, () => writeEvent({ [name]: 'mine' }))).toEqual({ [name]: 'mine' })
   },
@@ -83,7 +76,7 @@ it.each([
 
 it('the writer drops tracestate before traceparent if the headers would exceed their limit', async () => {
   registerSdk()
-  const traced = { ...active, traceState: createTraceState(`vendor=${'s'.repeat(100)}`) }
+  const traced = { ...active, traceState: new TraceState(`vendor=${'s'.repeat(100)}`) }
   const buildHeadersWithRoom = (bytes: number) => ({ a: 'x'.repeat(maxHeadersBytes - '{"a":""}'.length - bytes) })
 
   // The header needs 72 bytes: 55 for its value and 17 for `,"traceparent":""`.

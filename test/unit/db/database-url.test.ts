@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { inspect } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readTlsOptions } from '../../../src/db/direct/tls.js'
 import { parseDatabaseUrl } from '../../../src/db/direct/url.js'
@@ -125,7 +125,7 @@ test.each([
   expect(parseDatabaseUrl(text).warning?.split('ignores: ')[1]).toBe(ignored)
 })
 
-test('any password in a database URL parses when percent-encoded and never leaks when unencoded', () => {
+test('any password in a database URL parses when percent-encoded and never leaks when unencoded', async () => {
   const inspectResult = (text: string): string => {
     try {
       return inspect(parseDatabaseUrl(text))
@@ -135,7 +135,7 @@ test('any password in a database URL parses when percent-encoded and never leaks
   }
   const unit = fc.constantFrom('s3cret', '12', '@', ':', '/', '?', '#', '%', '&', '=', ' ', '+', 'ü')
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, minLength: 1 }), (password) => {
       expect(parseDatabaseUrl(`mysql://app:${encodeURIComponent(password)}@db/shop`).password()).toBe(password)
       expect(inspectResult(`mysql://app:${password}@db/shop`)).not.toContain('s3cret')

@@ -1,5 +1,5 @@
 // Comments and keywords in strings must not change what the Data API client infers from a statement.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Dialect } from '../../../src/db/data-api/sql-code.js'
 import * as kind from '../../../src/db/data-api/statement-kind.js'
@@ -50,8 +50,8 @@ describe.each<Dialect>(['postgres', 'mysql'])('on %s', (dialect) => {
     'SET tenant = 1 ;',
     'SET @id = save()',
     'UPDATE t SET n = 1',
-  ])("comments don't change the effect of %s on its transaction", (sql) => {
-    fc.assert(
+  ])("comments don't change the effect of %s on its transaction", async (sql) => {
+    await fc.assert(
       fc.property(withComments(sql, dialect), (commentedSql) => {
         expect(classify(commentedSql, dialect)).toEqual(classify(sql, dialect))
       }),

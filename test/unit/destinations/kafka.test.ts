@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import type { PublishResult } from '../../../src/core/model/outcome.js'
-import { checkClientVersion, loadClient } from '../../../src/destinations/kafka/client.js'
+import { checkClientVersion } from '../../../src/destinations/kafka/client.js'
 import { classifyKafkaClientError, classifyPartitionError } from '../../../src/destinations/kafka/faults.js'
 import { kafka, type KafkaDestination, usesTls } from '../../../src/destinations/kafka/kind.js'
 import { publishBatches } from '../../../src/destinations/kafka/publish.js'
@@ -62,21 +62,10 @@ describe("a Kafka destination's configuration", () => {
 })
 
 describe('the Kafka publisher', () => {
-  it.each(['20.19.0', '22.21.1', '23.11.0', '24.5.0'])(
-    'reports KafkaClientMissing on the unsupported Node.js %s',
-    async (version) => {
-      expect(await loadClient(version).catch(classifyKafkaClientError)).toMatchObject({
-        fault: 'busy',
-        code: 'KafkaClientMissing',
-        reason: `A Kafka destination requires Node.js 22 (22.22 or later) or Node.js 24.6 or later, but found ${version}`,
-      })
-    },
-  )
-
   it.each(['1.35.0', '2.14.9', '3.0.0', undefined])(
     'fails with an npm install command if the @platformatic/kafka client has the unsupported version %s',
     (version) => {
-      expect(() => checkClientVersion(version)).toThrow('npm install @platformatic/kafka@2.15.0')
+      expect(() => checkClientVersion(version)).toThrow('npm install @platformatic/kafka@2.20.0')
     },
   )
 

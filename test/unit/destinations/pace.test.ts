@@ -56,7 +56,6 @@ describe.each(types)('a destination of type %s', (type) => {
     expect(planResources(destinations, 'http://127.0.0.1:1').destinations.out).toMatchObject(pace)
   })
 
-  // On Node.js 20, Kafka's client does not load, so its request fails before the timeout.
   it("uses its own requestTimeoutMs instead of the relay's", async () => {
     const publisher = await open(parseDestination({ ...buildConfigs(await startSilentServer())[type], ...pace }))
 

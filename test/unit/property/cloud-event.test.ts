@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { cloudEvent, encodeRawEvent } from '../../../src/destinations/shared/cloud-event.js'
 import { outboundEvent } from '../../support/relay/outbound-event.js'
@@ -25,8 +25,8 @@ const storedHeaders = fc
 const OUTSIDE_XML = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/u
 
 describe('a CloudEvent', () => {
-  it('is valid JSON with only XML-safe characters and an equivalent payload for any event', () => {
-    fc.assert(
+  it('is valid JSON with only XML-safe characters and an equivalent payload for any event', async () => {
+    await fc.assert(
       fc.property(rawJson, text, fc.option(text), storedHeaders, (payload, key, aggregateId, headers) => {
         const event = outboundEvent({ payload, orderingKey: key, aggregateId, headers: JSON.stringify(headers) })
         const { text: encoded, droppedHeaders } = cloudEvent(event, { source: 'orders' })
@@ -47,8 +47,8 @@ describe('a CloudEvent', () => {
     )
   })
 
-  it('contains the payload verbatim if the payload has no forbidden characters', () => {
-    fc.assert(
+  it('contains the payload verbatim if the payload has no forbidden characters', async () => {
+    await fc.assert(
       fc.property(fc.json(), (payload) => {
         fc.pre(!OUTSIDE_XML.test(payload))
         expect(cloudEvent(outboundEvent({ payload }), { source: 'orders' }).text.endsWith(`"data":${payload}}`)).toBe(

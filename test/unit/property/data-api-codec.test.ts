@@ -1,5 +1,5 @@
 import { RDSDataClient } from '@aws-sdk/client-rds-data'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
 
@@ -44,7 +44,7 @@ const roundTrip = async (it: string | bigint | number | boolean | null) =>
 describe('Data API values', () => {
   test('every 64-bit integer survives a round trip', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
+      fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
         expect(await roundTrip(value)).toBe(value)
       }),
       { examples: [[2n ** 63n - 1n], [-(2n ** 63n)], [2n ** 53n + 1n], [1_234_567_890_123_456_789n]] },
@@ -53,7 +53,7 @@ describe('Data API values', () => {
 
   test('every safe integer that is given as a number survives a round trip', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.maxSafeInteger(), async (value) => {
+      fc.property(fc.maxSafeInteger(), async (value) => {
         expect(await roundTrip(value)).toBe(BigInt(value))
       }),
     )
@@ -69,7 +69,7 @@ describe('Data API values', () => {
 
     // A string that resembles a serialized parameter could only confuse the echo client, not the codec.
     await fc.assert(
-      fc.asyncProperty(values, async (value) => {
+      fc.property(values, async (value) => {
         expect(await roundTrip(value)).toBe(value)
       }),
     )

@@ -1,5 +1,5 @@
 // Follows one message through a model of SQS, with and without the `sqs` option.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { NonRetryableError, OutboxError, sqsHandler } from '../../../src/client/drivers/sql.js'
 import { buildRecord, createEmptyInbox, createFakeSqs, QUEUE_ARN } from '../../support/library/fake-sqs.js'
@@ -112,7 +112,7 @@ afterEach(() => {
 
 it('the sqs option never loses a message or dead-letters it earlier than documented', async () => {
   await fc.assert(
-    fc.asyncProperty(scenarios, async (scenario) => {
+    fc.property(scenarios, async (scenario) => {
       const baseline = await simulate(scenario, false)
 
       const actual = await simulate(scenario, true)

@@ -26,7 +26,7 @@ interface AsyncHooks {
 
 interface SharedState {
   readonly queues: WeakMap<object, Enqueue>
-  /** All connections share one storage. Before Node.js 24, each storage slows down every promise in the process. */
+  /** All connections share one storage. */
   readonly turns: TurnStorage | undefined
 }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { World } from '../world.js'
 
 /** An action by a service, relay, operator or job. It calls the outbox and reports the facts to the world. */
