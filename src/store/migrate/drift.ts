@@ -219,11 +219,8 @@ function describeKeys(
 function groupChanges(
   changes: readonly ChangedDefinition[],
 ): readonly (readonly [ChangedDefinition, ...ChangedDefinition[]])[] {
-  const groups = new Map<string, [ChangedDefinition, ...ChangedDefinition[]]>()
-  for (const change of changes) {
-    const { attribute, object } = change
-    const key = ['trigger', 'firing', 'cache', 'visibility'].includes(attribute) ? `${attribute} ${object}` : attribute
-    groups.set(key, [...(groups.get(key) ?? []), change] as [ChangedDefinition, ...ChangedDefinition[]])
-  }
-  return [...groups.values()]
+  const groups = Map.groupBy(changes, ({ attribute, object }) =>
+    ['trigger', 'firing', 'cache', 'visibility'].includes(attribute) ? `${attribute} ${object}` : attribute,
+  )
+  return [...groups.values()] as [ChangedDefinition, ...ChangedDefinition[]][]
 }
