@@ -78,6 +78,14 @@ const joinBodies = (messages: readonly Message[]) => messages.map(({ Body }) => 
 const getReceiveCounts = (messages: readonly Message[]) =>
   messages.map(({ Attributes }) => Number(Attributes?.ApproximateReceiveCount))
 
+// SQS doesn't guarantee this, but users' tests would be unpredictable without it.
+it('an emulated standard queue returns messages in the order that they were sent', async () => {
+  const queue = await createQueue('standard')
+  await queue.send('a b c d e f g h i j')
+
+  expect(joinBodies(await queue.receive())).toBe('a b c d e f g h i j')
+})
+
 describe('an emulated SQS FIFO queue', () => {
   // LocalStack: test_fifo_receive_message_group_id_ordering
   it('fills a batch from one group before it adds others', async () => {
