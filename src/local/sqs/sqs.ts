@@ -221,7 +221,7 @@ function rewriteResponse(
     return buildJsonResponse('sqs', { QueueUrl: toQueueUrl(body['QueueUrl']) })
   }
   if (Array.isArray(body['queueUrls'])) {
-    return buildJsonResponse('sqs', { queueUrls: body['queueUrls'].map(toQueueUrl) })
+    return buildJsonResponse('sqs', { ...body, queueUrls: body['queueUrls'].map(toQueueUrl) })
   }
   if (operation === 'ListQueues' && Array.isArray(body['QueueUrls'])) {
     return buildJsonResponse('sqs', { ...body, QueueUrls: body['QueueUrls'].map(toQueueUrl) })

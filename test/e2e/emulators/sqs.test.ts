@@ -24,6 +24,7 @@ async function createQueue(order: Order, Attributes: Record<string, string> = {}
 
   return {
     arn: queueArn(QueueName),
+    url: QueueUrl,
     receive,
     /** Makes the received messages visible again immediately, as if their visibility timeout had expired. */
     fail: (maxMessages = 10) => receive(maxMessages, 0),
@@ -262,6 +263,17 @@ describe.for(orders)('a dead-lettered message from a %s queue', (order) => {
 
 // Recorded: start_message_move_task_type_mismatch_rejected
 // LocalStack: test_source_needs_redrive_policy, test_destination_needs_to_exist
+it('ListDeadLetterSourceQueues returns the remaining queues on the next page', async () => {
+  const dead = await createQueue('standard')
+  const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: dead.arn, maxReceiveCount: 1 })
+  const sources = [await createQueue('standard', { RedrivePolicy }), await createQueue('standard', { RedrivePolicy })]
+
+  const first = await sqs.listDeadLetterSourceQueues({ QueueUrl: dead.url, MaxResults: 1 })
+  const second = await sqs.listDeadLetterSourceQueues({ QueueUrl: dead.url, MaxResults: 1, NextToken: first.NextToken })
+
+  expect(new Set([first.queueUrls, second.queueUrls].flat())).toEqual(new Set(sources.map(({ url }) => url)))
+})
+
 it('StartMessageMoveTask is rejected unless it moves messages from a DLQ to an existing queue of the same type', async () => {
   const { queue, dead, kill } = await createQueueWithDlq('fifo')
   await kill('a1')
