@@ -21,7 +21,7 @@ function runShell(script: string) {
   return promisify(execFile)('bash', ['--norc', '-c', `${prelude}; ${script}`], { cwd: folder, env })
 }
 
-// This catches its fault only on affected Node.js versions, such as 24.16. The bug is fixed in 24.24.
+// This catches its fault only on affected Node.js versions, such as 26.0. The bug is fixed in 26.15.
 test('an operator command with symlinked dependencies can write to a pipe', async () => {
   const { stdout, stderr } = await runShell('outbox pause --destination bus --reason deployment --json | cat')
 
