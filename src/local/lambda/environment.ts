@@ -25,7 +25,6 @@ export function buildLambdaEnvironment(functionName: string, endpointUrl: string
     AWS_LAMBDA_LOG_GROUP_NAME: `/aws/lambda/${functionName}`,
     AWS_LAMBDA_LOG_STREAM_NAME: `local/[$LATEST]${randomUUID().replaceAll('-', '')}`,
     AWS_EXECUTION_ENV: 'AWS_Lambda_nodejs26.x',
-    // The SDK's warning is irrelevant because the local Node.js version may be older than the deployed runtime.
     _HANDLER: 'index.handler',
   }
 }

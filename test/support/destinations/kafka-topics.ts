@@ -16,7 +16,6 @@ export interface StoredRecord {
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** These methods need a Node.js version that the Kafka client supports. */
 export interface KafkaTopics {
   /** Creates a topic, by default with six partitions, and waits until each has a leader. */
   createTopic(
