@@ -71,7 +71,14 @@ function createDestinationStack(release: typeof current, app: App): Stack {
     destinations,
     routes: [],
   })
-  return new release.OutboxRelayStack(app, 'Outbox', { config })
+  const stack = new release.OutboxRelayStack(app, 'Outbox', { config })
+
+  // In 0.6.0, the helper copies a variable that refers to the helper itself, which the current CDK rejects.
+  if (release === oldest) {
+    const helper = stack.node.findAll().find(({ node }) => node.path.endsWith('/Helper/Function/Resource'))
+    Object.defineProperty(helper, 'environment', { set: () => undefined })
+  }
+  return stack
 }
 
 /** Alarms that were removed on purpose. The changelog names their replacements. */
