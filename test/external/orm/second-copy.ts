@@ -1,6 +1,6 @@
 // This file is only type-checked. In a monorepo, a service and this package may use different copies of a library.
 import { expectTypeOf } from 'vitest'
-import type { Kysely, Transaction } from '../../../node_modules/kysely/dist/esm/index.js'
+import type { Kysely, Transaction } from '../../../node_modules/kysely/dist/index.js'
 import * as onDrizzle from '../../../src/client/drivers/drizzle.js'
 import * as onKysely from '../../../src/client/drivers/kysely.js'
 
