@@ -114,11 +114,13 @@ describe('a destination queue in another account', () => {
     return Template.fromStack(stack)
   }
 
-  it("can't be referenced from a nested stack", () => {
+  it('can be referenced from a nested stack', () => {
     const createQueue = ({ node }: Stack) =>
       new Queue(new Stack(node.root, 'remote', { env: remoteEnv }), 'Billing', { queueName: 'billing' })
 
-    expect(() => synthesizeNested(createQueue)).toThrow('cannot reference')
+    const template = synthesizeNested(createQueue)
+
+    expect(JSON.stringify(getResourcesByType(template, 'AWS::IAM::Policy'))).toContain(`:${remoteEnv.account}:billing`)
   })
 
   it('can be imported by its ARN', () => {

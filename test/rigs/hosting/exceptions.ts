@@ -36,7 +36,7 @@ const exceptions: readonly Exception[] = [
     problem: /^new grant: Billing\/Policy\/Resource Allow sqs:|^new grant: \S*GetStackOutput/,
   },
   {
-    reason: "Documented limit: a nested stack can't refer to a queue in another account.",
+    reason: "Documented limit: up to CDK 2.278, a nested stack can't refer to a queue in another account.",
     combination: / nested(Siblings)? otherAccount$/,
     problem: /^throws: Stack .* cannot reference \{Remote\/Billing/,
   },
