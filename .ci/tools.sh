@@ -21,7 +21,7 @@ need() {
       python) python_packages python boto3==1.45.15 cfn-lint==1.65.0 && export OUTBOX_PYTHON="$tools/python/bin/python" ;;
       python-example) python_packages "$tool" --requirement examples/python/serverless/requirements.txt ruff==0.17.9 mypy==2.5.0 ;;
       # Without cbor2, MiniStack cannot answer the AWS provider about alarms.
-      ministack) python_packages ministack ministack==1.6.4 cbor2==6.4.1 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
+      ministack) python_packages ministack ministack==1.5.33 cbor2==6.4.1 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
       opentofu)
         bin=$(fetch opentofu) && export PATH="$bin:$PATH" &&
           OUTBOX_AWS_PROVIDER=$(echo "$tools"/opentofu/plugins/*/hashicorp/aws/*/*) && export OUTBOX_AWS_PROVIDER

@@ -1,14 +1,13 @@
 import assert from 'node:assert'
 import { existsSync } from 'node:fs'
-import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { CleanUp } from '../../../scripts/support/cleanup.js'
 import { tail } from '../../../scripts/support/failure.js'
 import { waitFor } from '../../../scripts/support/poll.js'
 import { getSanitizedEnvironment, runProgram, startProgram, type Program } from '../../../scripts/support/program.js'
 
-/** The tested version. Other versions might emulate AWS differently. */
-export const MINISTACK = 'ministack==1.6.4'
+/** The tested version. With IAM enforced, 1.6.4 denies the CDK access to its own asset bucket. */
+export const MINISTACK = 'ministack==1.5.33'
 
 /** Returns OUTBOX_MINISTACK if it's set. Otherwise, installs MiniStack in a virtual environment in `directory`. */
 export async function findMiniStack(directory: string, signal: AbortSignal): Promise<string> {
@@ -39,9 +38,8 @@ export interface MiniStackOptions {
   readonly executable: string
   readonly directory: string
   readonly port: number
+  /** Variables of the server, which its functions inherit. */
   readonly env?: Readonly<Record<string, string>>
-  /** The Data API endpoint that the functions use instead of MiniStack's. */
-  readonly dataApiEndpoint?: string
   readonly cleanUp: CleanUp
   readonly signal: AbortSignal
 }
@@ -49,21 +47,6 @@ export interface MiniStackOptions {
 export interface MiniStack {
   readonly endpoint: string
   readonly program: Program
-}
-
-/** Functions inherit only MiniStack's PATH, so a script named `node` sets their variables. Returns its folder. */
-async function wrapNode({ directory, dataApiEndpoint }: MiniStackOptions): Promise<string> {
-  const folder = path.join(directory, 'node-wrapper')
-  const lines = [
-    '#!/bin/sh',
-    'export AWS_EC2_METADATA_DISABLED=true',
-    ...(dataApiEndpoint === undefined ? [] : [`export AWS_ENDPOINT_URL_RDS_DATA='${dataApiEndpoint}'`]),
-    `exec '${process.execPath}' "$@"`,
-  ]
-
-  await mkdir(folder, { recursive: true })
-  await writeFile(path.join(folder, 'node'), lines.join('\n'), { mode: 0o755 })
-  return folder
 }
 
 /** Starts MiniStack on 127.0.0.1 and waits until it responds. By default, it would listen on every address. */
@@ -84,7 +67,6 @@ export async function startMiniStack(options: MiniStackOptions): Promise<MiniSta
       // Prevent MiniStack from treating unrelated containers as its own.
       DOCKER_HOST: 'unix:///nonexistent',
       LAMBDA_EXECUTOR: 'local',
-      PATH: `${await wrapNode(options)}${path.delimiter}${process.env['PATH']}`,
       ...options.env,
     },
     cwd: directory,

@@ -65,8 +65,8 @@ export async function openSite({ executable, iam, app, cleanUp, signal }: SiteOp
     executable,
     directory,
     port,
-    env: iam === 'enforced' ? { AUTH: 'true' } : {},
-    dataApiEndpoint: description.endpoint,
+    // The functions inherit this variable, so the template doesn't need to set it.
+    env: { AWS_ENDPOINT_URL_RDS_DATA: description.endpoint, ...(iam === 'enforced' ? { AUTH: 'true' } : {}) },
     cleanUp,
     signal,
   })
