@@ -8,7 +8,7 @@ import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambd
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import * as current from '../../lib/index.js'
 import { getWarningIds } from '../infra/synthesis.js'
 import { buildRelease } from '../rigs/releases/build-release.js'
@@ -76,7 +76,7 @@ function createDestinationStack(release: typeof current, app: App): Stack {
   // In 0.6.0, the helper copies a variable that refers to the helper itself, which the current CDK rejects.
   if (release === oldest) {
     const helper = stack.node.findAll().find(({ node }) => node.path.endsWith('/Helper/Function/Resource'))
-    Object.defineProperty(helper, 'environment', { set: () => undefined })
+    Object.defineProperty(helper, 'environment', { set: vi.fn() })
   }
   return stack
 }
