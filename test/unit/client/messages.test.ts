@@ -195,4 +195,26 @@ describe('a number in a payload', () => {
 
     expect(JSON.stringify(value)).toBe(JSON.stringify(JSON.parse(json)))
   })
+
+  it.each([
+    ['{"id":1,"id":9007199254740993}', '9007199254740993'],
+    ['{"id":9007199254740993,"id":1}', 1],
+    ['{"id":9007199254740993,"id":9007199254740992}', '9007199254740992'],
+  ])('takes the last value of the repeated key in %s', (json, expected) => {
+    expect(parse(json)).toEqual({ id: expected })
+  })
+
+  it.each([
+    ['arrays', '[', ']'],
+    ['objects', '{"a":', '}'],
+  ])('keeps its digits inside 2,000 nested %s', (_, open, close) => {
+    const DEPTH = 2_000
+
+    let value = parse(`${open.repeat(DEPTH)}9007199254740993${close.repeat(DEPTH)}`)
+    for (let level = 0; level < DEPTH; level++) {
+      value = Object.values(value as object)[0]
+    }
+
+    expect(value).toBe('9007199254740993')
+  })
 })
