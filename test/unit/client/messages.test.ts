@@ -179,13 +179,16 @@ describe('a number in a payload', () => {
     ['a 64-bit ID that a number could represent', '1152921504606846976'],
     ['a negative 64-bit integer', '-9223372036854775808'],
     ['a larger integer that would lose digits', '123456789012345678901234567890'],
+    ['a round amount above 2^64', '100000000000000000000000'],
+    ['an integer beyond the range of a number', `1${'0'.repeat(400)}`],
   ])('arrives as a string if it is %s', (_, digits) => {
     expect(parse(`{"ids": [${digits}]}`)).toEqual({ ids: [digits] })
   })
 
   it.each([
     '9007199254740991',
-    '602000000000000000000000',
+    '6.02e23',
+    '602000000000000000000000.0',
     '12345678901234567.5',
     '"id 12345678901234567890"',
     '{"a":1,"a":2}',
