@@ -26,7 +26,7 @@ describe("the inbox's database", () => {
   ])("rejects a handler's call of %s", async ([, write]) => {
     const handled = handle(() => nextTurn().then(write))
 
-    await expect(handled).rejects.toThrow("use the handler's tx")
+    await expect(handled).rejects.toThrow("use the handler's tx, or pass repeatable: true to read")
     expect(await server.storedBy(id)).toEqual([])
   })
 
