@@ -289,27 +289,24 @@ describe('handler selection in sqsHandler', () => {
 
     expect(await collectFailures({ Reservd: reserve, '*': null }, ...bodies)).toEqual([reason])
     expect(await collectFailures({ Reservd: reserve, '*': addAs('any') }, ...bodies)).toEqual([reason])
-    expect(await collectFailures({ Reserved: reserve }, ...bodies)).toEqual([
+    expect(await collectFailures({ Reserved: reserve }, ...bodies, cloudEvent('c', 'Other'))).toEqual([
       expect.stringContaining('Other has no handler'),
     ])
     expect(await readStock()).toEqual(['any b', 'a'])
   })
 
-  it('selects from a handler object by key alone, ignoring the type and version that the handler was defined for', async () => {
-    expect(await collectFailures({ Reserved: reserve, Held: reserve }, ...versions, cloudEvent('a', 'Held'))).toEqual(
-      [],
-    )
-    expect(await collectFailures({ '*': reserve }, cloudEvent('b', 'Reserved'))).toEqual([])
-    expect(await readStock()).toEqual(['v1', 'v2', 'v3', 'a', 'b'])
+  it('selects from a handler object by key, ignoring the type that the handler was defined for', async () => {
+    expect(await collectFailures({ Reserved: reserve, Held: reserve }, cloudEvent('a', 'Held'))).toEqual([])
+    expect(await collectFailures({ '*': reserve }, ...versions)).toEqual([])
+    expect(await readStock()).toEqual(['a', 'v1', 'v2', 'v3'])
   })
 
   it('selects from a handler array by event version, failing a message whose version has no handler', async () => {
     const list = [reserve, reservedV2.handler(addAs('second')), { '*': addAs('any') }]
     expect(await collectFailures(list, ...versions, cloudEvent('a', 'Other'))).toEqual([
-      'ConfigurationError: Reserved version 3 has no handler: add one (versions handled: 1, 2)',
+      'ConfigurationError: Reserved version 3 has no handler: add one using defineEvent (versions handled: 1, 2)',
     ])
-    expect(await collectFailures([...list, { Reserved: addAs('fallback') }], ...versions)).toEqual([])
-    expect(await readStock()).toEqual(['v1', 'second v2', 'any a', 'fallback v3'])
+    expect(await readStock()).toEqual(['v1', 'second v2', 'any a'])
   })
 
   it('accepts a message without a version only if its type has a single handler', async () => {

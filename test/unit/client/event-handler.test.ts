@@ -69,6 +69,54 @@ describe('eventHandler', () => {
   })
 })
 
+describe("an event's version", () => {
+  const other = () => Promise.reject(new Error('wrong handler'))
+  const version = (number: number) => defineEvent('OrderPlaced', { version: number, schema: z.unknown() })
+  const handle = (handlers: unknown, eventversion: unknown) =>
+    eventHandler(inbox, handlers as never)({ ...event, eventversion } as ReceivedEvent)
+
+  test.each<[string, unknown, number, string]>([
+    ['a function', { OrderPlaced: effect }, 2, '1'],
+    ['a function, while other types are ignored', { OrderPlaced: effect, '*': null }, 2, '1'],
+    ["a function, while '*' handles other types", { OrderPlaced: effect, '*': effect }, 2, '1'],
+    ["a definition's handler", { OrderPlaced: version(2).handler(effect) }, 3, '2'],
+    ['a function beside a later definition', [version(3).handler(effect), { OrderPlaced: effect }], 2, '1, 3'],
+  ])("fails if it's too new for %s", async (_, handlers, eventversion, handledVersions) => {
+    await expect(handle(handlers, eventversion)).rejects.toThrow(
+      `OrderPlaced version ${eventversion} has no handler: add one using defineEvent (versions handled: ${handledVersions})`,
+    )
+    expect(effect).not.toHaveBeenCalled()
+  })
+
+  test.each([1, 0, undefined, null, '2'])("reaches a function that's registered by name if it is %j", async (value) => {
+    await handle({ OrderPlaced: effect }, value)
+
+    expect(effect).toHaveBeenCalledOnce()
+  })
+
+  test.each<[string, unknown]>([
+    ["'*'", { '*': effect }],
+    ['its definition under the name of its type', { OrderPlaced: version(2).handler(effect) }],
+    ['its definition beside a function', [version(2).handler(effect), { OrderPlaced: other }]],
+  ])('reaches %s if it is 2', async (_, handlers) => {
+    await handle(handlers, 2)
+
+    expect(effect).toHaveBeenCalledOnce()
+  })
+})
+
+test.each<[string, unknown]>([
+  ['type has no handler', { Other: effect }],
+  ['version has no handler', { OrderPlaced: effect }],
+  ['type only matches a pattern', { 'Order*': effect, '*': null }],
+])('an event that the inbox has recorded succeeds although its %s', async (_, handlers) => {
+  const skip = vi.fn(() => Promise.resolve({ handled: false as const }))
+
+  await eventHandler({ ...inbox, handle: skip }, handlers as never)({ ...event, eventversion: 2 })
+
+  expect(skip).toHaveBeenCalledOnce()
+})
+
 describe('a handler registered under an unsupported wildcard pattern while other types are ignored', () => {
   test.each([
     ['Order*', 'OrderPlaced', 1],
