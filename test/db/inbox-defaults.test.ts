@@ -108,6 +108,53 @@ describe('a handler', () => {
   })
 })
 
+describe('an event without a handler', () => {
+  const handlers = { Paid: noEffect }
+  const unknownEvents = [{ type: 'Viewed' }, { eventversion: 2 }]
+
+  it.for(unknownEvents)('fails and leaves no record if it has %j', async (fields) => {
+    await expect(onDataApi.eventHandler(inbox, handlers)(createEvent(fields))).rejects.toThrow('has no handler')
+
+    expect(await server.storedBy(id)).toEqual([])
+  })
+
+  it.for(unknownEvents)('is skipped if it has %j and an earlier release handled it', async (fields) => {
+    await inbox.handle(createEvent(fields), pay)
+
+    await expect(onDataApi.eventHandler(inbox, handlers)(createEvent(fields))).resolves.toBeUndefined()
+  })
+})
+
+describe.runIf(!isMysql).for(directDrivers)("if the inbox's own commit fails with $name", (driver) => {
+  async function deliver(statements: readonly string[]): Promise<void> {
+    vi.spyOn(process, 'emitWarning').mockReturnValue()
+    const delivery = driver.inbox.handle(createEvent(), async (tx) => {
+      for (const sql of statements) {
+        await driver.send(tx, sql)
+      }
+    })
+    await expect(delivery).rejects.toThrow()
+  }
+  const FAIL_AT_COMMIT = [
+    'CREATE TEMPORARY TABLE twice (n integer UNIQUE DEFERRABLE INITIALLY DEFERRED)',
+    'INSERT INTO twice VALUES (1), (1)',
+  ]
+
+  it('a redelivery fails if the handler had committed its first change', async () => {
+    await deliver([buildInsert('first'), 'COMMIT', 'BEGIN', buildInsert('second'), ...FAIL_AT_COMMIT])
+
+    await expect(inbox.handle(createEvent(), pay)).rejects.toMatchObject({ code: 'PartlyHandled' })
+    expect(await readMarks()).toEqual(['first'])
+  })
+
+  it("a redelivery runs if the handler hadn't committed", async () => {
+    await deliver([buildInsert('first'), ...FAIL_AT_COMMIT])
+
+    await inbox.handle(createEvent(), pay)
+    expect(await readMarks()).toEqual(['paid'])
+  })
+})
+
 describe('a replay with --again', () => {
   it('makes a later redrive of the original a duplicate', async () => {
     await inbox.handle(createEvent({ replayid: 'r1' }), pay)

@@ -6,7 +6,13 @@ import type { Call } from './player.js'
 const RELEASE: ReleasedCommit = '11456cb8'
 
 /** Each entry receives a plan's calls on the release. */
-const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => boolean>> = {}
+const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => boolean>> = {
+  "on PostgreSQL, a redelivery fails if a handler committed and the inbox's own commit then failed": ([first]) =>
+    first?.database.engine === 'postgres' &&
+    first.plan.role === 'consumer' &&
+    first.error !== undefined &&
+    first.attempts.some(({ hasEndedEarly, hasReturned }) => hasEndedEarly && hasReturned),
+}
 
 /** Returns whether an intended change can explain why the outcome of these calls in `release` differs from today's. */
 export function mayDiffer(release: string, calls: readonly Call[]): boolean {

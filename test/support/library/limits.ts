@@ -84,9 +84,10 @@ export const limits: readonly Limit[] = [
   },
   {
     description:
-      "If a handler commits and starts another transaction, and the inbox's own commit is then lost, the record looks " +
-      'like that of a complete delivery. Redeliveries are skipped, so the later steps never take effect.',
-    appliesTo: ({ plan, error, attempts: [first] }) =>
+      "MySQL doesn't show that a handler has committed and started another transaction. If the inbox's own commit is " +
+      'then lost, redeliveries are skipped, so the later steps never take effect.',
+    appliesTo: ({ database, plan, error, attempts: [first] }) =>
+      database.engine === 'mysql' &&
       plan.role === 'consumer' &&
       plan.steps.some((step) => step.kind === 'control' && ['COMMIT AND CHAIN', 'BEGIN'].includes(step.action)) &&
       error !== undefined &&
