@@ -310,6 +310,10 @@ describe('a failed message in Lambda', () => {
     })
   })
 
+  test('fails the invocation if the batch is an array, which need not come from a pipe', async () => {
+    await expect(createHandler()(Records)).rejects.toMatchObject({ code: 'BatchFailed' })
+  })
+
   test.each<[string, () => Promise<unknown>]>([
     [
       'a ConsumerQueue delivered it',
@@ -319,7 +323,14 @@ describe('a failed message in Lambda', () => {
       },
     ],
     ['reportBatchItemFailures is set', () => createHandler({ reportBatchItemFailures: true })({ Records })],
-    ['a pipe delivered it', () => createHandler()(Records)],
+    ["a pipe's handler sets that option", () => createHandler({ reportBatchItemFailures: true })(Records)],
+    [
+      "a wrapper passes a ConsumerQueue's records as an array",
+      () => {
+        vi.stubEnv('OUTBOX_CONSUMER_QUEUE_0000000B', QUEUE_ARN)
+        return createHandler()(Records)
+      },
+    ],
     ['startLocalConsumer delivered it', () => createHandler()({ Records }, { [LOGS_WHOLE_ERRORS]: true })],
   ])('is reported in the response if %s', async (_, invoke) => {
     expect(await invoke()).toEqual({ batchItemFailures: [{ itemIdentifier: 'a' }] })
