@@ -19,7 +19,8 @@ BEGIN
   -- Must match c_slots in key_floor.sql.
   DECLARE c_floor_slots INT DEFAULT 16384;
 
-  DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
+  DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers, v_failures JSON;
+  DECLARE v_skipped INT;
 
   CALL lock_erasable(p_ids, p_selector, v_ids, v_locks);
   CALL spare_blockers(v_ids, p_ids, p_last_blockers);
@@ -95,6 +96,18 @@ BEGIN
   SET error = '[erased]'
   WHERE error IS NOT NULL
     AND (name MEMBER OF (v_refusers) OR name MEMBER OF (JSON_EXTRACT(v_queued, '$[*].refuser')));
+
+  -- Keep the failures because a consumer can still receive the events, and an operator might need to
+  -- discard them. record_failure() stores a message only while it has a lock on the event. No rows are
+  -- skipped because lock_erasable() has locked them.
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(failure.event_id, failure.consumer, failure.replay_id))
+  INTO v_failures
+  FROM JSON_TABLE(v_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN consumer_failures failure FORCE INDEX (PRIMARY)
+    ON failure.event_id = item.id
+  WHERE failure.message IS NOT NULL;
+
+  CALL replace_failure_messages(v_failures, NULL, v_skipped);
 
   UPDATE event_scan
   SET start_id = NULL

@@ -5,9 +5,9 @@
 -- lost response. The entry doesn't store the selector's value, and the value is redacted from its
 -- reason.
 --
--- The "events" step erases the matching events. The "errors", "audit", "locks" and "others" steps
--- then sweep the rest of the outbox for the value, and the "swept" flag tracks this sweep. The
--- erasure is done when a complete search after the sweep finds no events.
+-- The "events" step erases the matching events. The "errors", "failures", "audit", "locks" and
+-- "others" steps then sweep the rest of the outbox for the value, and the "swept" flag tracks this
+-- sweep. The erasure is done when a complete search after the sweep finds no events.
 --
 -- If a value with leading or trailing whitespace didn't match anything, the "trimmed" step searches
 -- again without the whitespace and raises an error if that matches.
@@ -95,6 +95,8 @@ BEGIN
       CALL find_erasable(v_selector, v_after, v_ids);
     WHEN v_step = 'errors' THEN
       CALL redact_errors(v_selector, v_after, v_ids);
+    WHEN v_step = 'failures' THEN
+      CALL redact_failures(v_selector, v_after, v_held);
     WHEN v_step = 'audit' THEN
       CALL redact_audit(v_selector, v_after);
     WHEN v_step = 'locks' THEN
@@ -124,7 +126,8 @@ BEGIN
 
     IF v_after IS NULL AND v_positions IS NULL THEN
       SET v_step = CASE
-        WHEN v_step = 'errors' THEN 'audit'
+        WHEN v_step = 'errors' THEN 'failures'
+        WHEN v_step = 'failures' THEN 'audit'
         WHEN v_step = 'audit' THEN 'locks'
         WHEN v_step = 'locks' THEN 'others'
         WHEN v_step = 'others' OR v_waiting > 0 THEN 'events'

@@ -36,8 +36,7 @@ BEGIN
   DECLARE v_found JSON;
 
   IF v_by = 'ids' THEN
-    -- Also check the queue and receipts because a manually deleted event might have left rows
-    -- there.
+    -- Also check the other tables because a manually deleted event might have left rows there.
     SELECT JSON_ARRAYAGG(given.id)
     INTO p_ids
     FROM (
@@ -46,7 +45,8 @@ BEGIN
     ) given
     WHERE (SELECT COUNT(*) FROM events event FORCE INDEX (PRIMARY) WHERE event.id = given.id) > 0
       OR (SELECT COUNT(*) FROM queue queued FORCE INDEX (queue_event) WHERE queued.event_id = given.id) > 0
-      OR (SELECT COUNT(*) FROM receipts receipt FORCE INDEX (PRIMARY) WHERE receipt.event_id = given.id) > 0;
+      OR (SELECT COUNT(*) FROM receipts receipt FORCE INDEX (PRIMARY) WHERE receipt.event_id = given.id) > 0
+      OR (SELECT COUNT(failure.message) FROM consumer_failures failure FORCE INDEX (PRIMARY) WHERE failure.event_id = given.id) > 0;
 
   ELSEIF v_by = 'containing' THEN
     REPEAT

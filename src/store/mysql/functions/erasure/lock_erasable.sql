@@ -1,4 +1,5 @@
--- Locks the events in p_ids, a JSON array, for erase_events() without waiting for writers.
+-- Locks the events in p_ids, a JSON array, for erase_events() without waiting for writers or
+-- consumers.
 --
 -- Results, each a JSON array or NULL if empty:
 --   p_free    The events that can be erased now.
@@ -8,7 +9,7 @@
 CREATE PROCEDURE outbox.lock_erasable(p_ids JSON, p_selector JSON, OUT p_free JSON, OUT p_locks JSON)
 MODIFIES SQL DATA
 BEGIN
-  DECLARE v_names, v_locked, v_settled, v_keys, v_busy JSON;
+  DECLARE v_names, v_locked, v_failures, v_settled, v_keys, v_busy JSON;
 
   SELECT JSON_ARRAYAGG(named.name)
   INTO v_names
@@ -38,10 +39,25 @@ BEGIN
     ON event.id = item.id
   FOR UPDATE OF event SKIP LOCKED;
 
+  -- A consumer can lock its failure without locking the event. Relays must not wait for it to commit.
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(failure.event_id, failure.consumer, failure.replay_id))
+  INTO v_failures
+  FROM JSON_TABLE(p_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN consumer_failures failure FORCE INDEX (PRIMARY)
+    ON failure.event_id = item.id
+  WHERE failure.message IS NOT NULL
+  FOR UPDATE OF failure SKIP LOCKED;
+
   SELECT JSON_ARRAYAGG(item.id)
   INTO v_settled
   FROM JSON_TABLE(p_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
   WHERE (item.id MEMBER OF (v_locked) OR 0 = (SELECT COUNT(*) FROM events event FORCE INDEX (PRIMARY) WHERE event.id = item.id))
+    AND 0 = (
+      SELECT COUNT(failure.message)
+      FROM consumer_failures failure FORCE INDEX (PRIMARY)
+      WHERE failure.event_id = item.id
+        AND (JSON_ARRAY(failure.event_id, failure.consumer, failure.replay_id) MEMBER OF (v_failures)) IS NOT TRUE
+    )
     AND 0 = (
       SELECT COUNT(*)
       FROM queue queued FORCE INDEX (queue_event)

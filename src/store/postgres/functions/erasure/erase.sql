@@ -6,10 +6,11 @@
 -- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
 -- lost response. The entry doesn't store the selector's value.
 --
--- The "events" step erases the matching events. The "errors", "audit" and "others" steps form a
--- sweep, which removes the selector's value from errors, the audit log and other data that doesn't
--- belong to those events. The "swept" flag is set when a sweep starts and cleared when a step finds
--- events to erase. The erasure is done when a complete search after the sweep finds no events.
+-- The "events" step erases the matching events. The "errors", "failures", "audit" and "others" steps
+-- form a sweep, which removes the selector's value from errors, the audit log and other data that
+-- doesn't belong to those events. The "swept" flag is set when a sweep starts and cleared when a step
+-- finds events to erase or skips locked rows. The erasure is done when a complete search after the
+-- sweep finds no events.
 --
 -- If a value with leading or trailing whitespace didn't match anything, the "trimmed" step searches
 -- again without the whitespace and raises an error if that matches.
@@ -110,6 +111,10 @@ BEGIN
     SELECT swept.orphans, swept.next_after
     INTO v_ids, v_after
     FROM redact_errors(v_selector, CAST(v_after AS uuid)) AS swept;
+  WHEN v_step = 'failures' THEN
+    SELECT swept.held, swept.next_after
+    INTO v_held, v_after
+    FROM redact_failures(v_selector, CAST(v_after AS uuid)) AS swept;
   WHEN v_step = 'audit' THEN
     v_after := redact_audit(v_selector, CAST(v_after AS bigint));
   WHEN v_step = 'others' THEN
@@ -146,12 +151,14 @@ BEGIN
     END IF;
 
     v_is_swept := false;
-    v_waiting := v_waiting + v_held;
   END IF;
+  v_is_swept := v_is_swept AND v_held = 0;
+  v_waiting := v_waiting + v_held;
 
   IF v_after IS NULL AND v_positions IS NULL THEN
     v_step := CASE
-      WHEN v_step = 'errors' THEN 'audit'
+      WHEN v_step = 'errors' THEN 'failures'
+      WHEN v_step = 'failures' THEN 'audit'
       WHEN v_step = 'audit' THEN 'others'
       WHEN v_step = 'others' OR v_waiting > 0 THEN 'events'
       WHEN NOT v_is_swept THEN 'errors'

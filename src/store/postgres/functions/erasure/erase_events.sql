@@ -75,6 +75,13 @@ BEGIN
   WHERE name = ANY (v_refusers)
     AND error <> '[erased]';
 
+  -- Keep the rows because a consumer can still receive the events, and an operator might need to
+  -- discard them. record_failure() stores a message only while it has a lock on the event.
+  UPDATE consumer_failures
+  SET message = NULL
+  WHERE event_id = ANY (v_ids)
+    AND message IS NOT NULL;
+
   UPDATE event_scan
   SET start_id = NULL
   WHERE start_id = ANY (v_ids);

@@ -30,14 +30,14 @@ DECLARE
 BEGIN
   CASE p_selector ->> 'by'
   WHEN 'ids' THEN
-    -- Also check the queue and receipts because a manually deleted event might have left rows
-    -- there.
+    -- Also check the other tables because a manually deleted event might have left rows there.
     ids := ARRAY(
       SELECT DISTINCT given.id
       FROM (SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid)) AS given (id)
       WHERE EXISTS (SELECT FROM events WHERE events.id = given.id OFFSET 0)
         OR EXISTS (SELECT FROM queue WHERE event_id = given.id OFFSET 0)
         OR EXISTS (SELECT FROM receipts WHERE event_id = given.id OFFSET 0)
+        OR EXISTS (SELECT FROM consumer_failures WHERE event_id = given.id AND message IS NOT NULL OFFSET 0)
     );
 
   WHEN 'containing' THEN

@@ -1,6 +1,6 @@
--- Locks all destinations and the specified events, without waiting for writers. Returns the events
--- that can be erased now, which excludes any that are leased, locked by another transaction or
--- queued at a destination too new to have been locked.
+-- Locks all destinations, the specified events and their failures' messages, without waiting for
+-- writers or consumers. Returns the events that can be erased now, which excludes any that are
+-- leased, locked by another transaction or queued at a destination too new to have been locked.
 CREATE OR REPLACE FUNCTION lock_erasable(p_ids uuid[])
 RETURNS uuid[]
 LANGUAGE plpgsql
@@ -13,6 +13,7 @@ AS $$
 DECLARE
   v_locked   text[];
   v_free_ids uuid[];
+  v_busy_ids uuid[];
 BEGIN
   -- A destination that a writer misspelled has no row to lock yet, so create one.
   INSERT INTO destinations (name, configured)
@@ -39,10 +40,27 @@ BEGIN
     FOR UPDATE SKIP LOCKED
   );
 
+  -- A consumer can lock its failure without locking the event. Relays must not wait for it to commit.
+  v_busy_ids := ARRAY(
+    WITH locked AS MATERIALIZED (
+      SELECT event_id, consumer, replay_id
+      FROM consumer_failures
+      WHERE event_id = ANY (p_ids)
+        AND message IS NOT NULL
+      FOR UPDATE SKIP LOCKED
+    )
+    SELECT event_id
+    FROM consumer_failures
+    WHERE event_id = ANY (p_ids)
+      AND message IS NOT NULL
+      AND (event_id, consumer, replay_id) NOT IN (SELECT * FROM locked)
+  );
+
   RETURN ARRAY(
     SELECT candidate
     FROM unnest(p_ids) AS candidate
     WHERE (candidate IN (SELECT unnest(v_free_ids)) OR NOT EXISTS (SELECT FROM events WHERE id = candidate OFFSET 0))
+      AND candidate <> ALL (v_busy_ids)
       AND candidate NOT IN (SELECT unnest(events) FROM leases WHERE until > clock_timestamp())
       AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate AND destination <> ALL (v_locked) OFFSET 0)
   );
