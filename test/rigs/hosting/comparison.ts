@@ -14,44 +14,7 @@ interface IntendedDifference {
 }
 
 /** Each entry also needs an upgrade step in the changelog. */
-const intendedDifferences: readonly IntendedDifference[] = [
-  {
-    release: 'c23bd736',
-    reason: 'The functions run on Node.js 26.',
-    combination: /^/,
-    location: /\.Resources\.\w+\.Properties\.Runtime$/,
-  },
-  {
-    release: 'c23bd736',
-    reason: 'Each queue destination has a lag alarm.',
-    combination: /^(ordered|direct) /,
-    location: /\.Resources\.\w*ConsumerLagAlarmbilling\w+$/,
-  },
-  {
-    release: 'c23bd736',
-    reason: 'A FIFO consumer has no "Consumer failing" alarm.',
-    combination: /^ordered /,
-    location: /\.Resources\.\w*StockQueueConsumerFailingAlarm\w+$/,
-  },
-  {
-    release: 'c23bd736',
-    reason: "The alarm for dropped events also counts the messages that a topic can't filter.",
-    combination: /^ordered /,
-    location: /\.Resources\.\w*StockQueueDroppedEventsAlarm\w+\.Properties\./,
-  },
-  {
-    release: 'c23bd736',
-    reason: "The runbook's path in the package has changed.",
-    combination: /^(shop|ordered) /,
-    location: /\.Resources\.\w*StockQueue\w+Alarm\w+\.Properties\.AlarmDescription/,
-  },
-  {
-    release: 'c23bd736',
-    reason: 'A variable tells sqsHandler that Lambda reads its responses for a ConsumerQueue.',
-    combination: /^(shop|ordered) /,
-    location: /\.Resources\.\w*Stock\w+\.Properties\.Environment(\.Variables\.OUTBOX_CONSUMER_QUEUE_\w+)?$/,
-  },
-]
+const intendedDifferences: readonly IntendedDifference[] = []
 
 export function validateAgainstRelease(
   combination: Combination,
