@@ -125,23 +125,23 @@ export const alarmCatalog = {
   consumerLag: {
     section: 'Consumer lag',
     meaning:
-      'a message for <consumer> has been waiting in the queue for more than <lag threshold>. ' +
+      'a message for <consumer> has been waiting in the queue <queue URL> for more than <lag threshold>. ' +
       'The consumer has stopped or cannot keep up, or a failing event is blocking an ordering key',
-    firstCommand: 'aws sqs get-queue-attributes --queue-url "<queue URL>" --attribute-names All',
+    firstCommand: status,
   },
   consumerFailing: {
     section: 'Consumer failing',
     meaning:
-      'most attempts to handle messages for <consumer> are failing. ' +
-      'Check its logs and fix the cause before the retries run out and the messages move to the dead-letter queue',
-    firstCommand: 'aws sqs get-queue-attributes --queue-url "<queue URL>" --attribute-names All',
+      'most attempts to handle messages for <consumer> in the queue <queue URL> are failing. ' +
+      'Fix the cause before the retries run out and the messages move to the dead-letter queue',
+    firstCommand: status,
   },
   deadLetters: {
     section: 'Dead letters',
     meaning:
-      '<consumer> failed to handle messages, and SQS moved them to the dead-letter queue. They expire unless you act',
-    firstCommand:
-      'aws sqs receive-message --queue-url "<dead-letter queue URL>" --visibility-timeout 0 --wait-time-seconds 20',
+      '<consumer> failed to handle messages, and SQS moved them to the dead-letter queue <dead-letter queue URL> where they will expire. ' +
+      'Fix the cause, and then return them to the consumer with outbox retry --consumer',
+    firstCommand: status,
   },
   droppedEvents: {
     section: 'Dropped events',

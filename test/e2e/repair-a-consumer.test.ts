@@ -116,7 +116,7 @@ test.each([
 ])(
   'the runbook\'s commands inspect and redrive the DLQ for a consumer of the destination named "%s"',
   async (from, getEventId) => {
-    const [peek, search, moveToSource, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
+    const [, peek, search, moveToSource, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
       runbook,
       '## Dead letters',
     )

@@ -77,7 +77,9 @@ describe('the Consumer lag alarm', () => {
       Dimensions: [{ Name: 'QueueName', Value: stack.resolve(queue.queue.queueName) as unknown }],
       AlarmActions: [{ Ref: expect.stringMatching(/^QueueAlarms/) as unknown }],
     })
-    expect(JSON.stringify(alarm)).toMatch(/shop\/Queue .*600 s.*aws sqs get-queue-attributes.*section \\"Consumer lag/)
+    expect(JSON.stringify(alarm)).toMatch(
+      /shop\/Queue .*https:\/\/sqs.*600 s.*aurora-outbox-relay status.*section \\"Consumer lag/,
+    )
     expect(queue.alarm.node.id).toBe('DeadLettersAlarm')
     expect(queue.lagAlarm.node.id).toBe('ConsumerLagAlarm')
   })

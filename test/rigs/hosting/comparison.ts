@@ -14,7 +14,20 @@ interface IntendedDifference {
 }
 
 /** Each entry also needs an upgrade step in the changelog. */
-const intendedDifferences: readonly IntendedDifference[] = []
+const intendedDifferences: readonly IntendedDifference[] = [
+  {
+    release: '11456cb8',
+    reason: "The first command in a consumer's alarms is outbox status.",
+    combination: /^/,
+    location: /\.Resources\.\w*(ConsumerLag|ConsumerFailing|DeadLetters)Alarm\w+\.Properties\.AlarmDescription/,
+  },
+  {
+    release: '11456cb8',
+    reason: "A variable tells sqsHandler which attempt is a message's last.",
+    combination: /^/,
+    location: /\.Resources\.\w+\.Properties\.Environment(\.Variables\.OUTBOX_MAX_RECEIVE_COUNT)?$/,
+  },
+]
 
 export function validateAgainstRelease(
   combination: Combination,

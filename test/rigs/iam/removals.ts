@@ -35,6 +35,13 @@ export const removals: readonly Removal[] = [
     failure: 'StockServiceRole must be allowed kms:Decrypt on StockKey',
   },
   {
+    description: "the grant of a dead-letter queue's key to an operator",
+    app: 'encrypted',
+    owner: 'OnCall',
+    containing: '"Action":"kms:Decrypt"',
+    failure: 'OnCall must be allowed kms:Decrypt on DeadLettersKey',
+  },
+  {
     description: "the relay's iam:PassRole",
     app: 'encrypted',
     owner: 'OutboxRelayRole',

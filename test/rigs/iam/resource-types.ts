@@ -55,6 +55,7 @@ export interface PropertiesByType {
     RedrivePolicy?: { deadLetterTargetArn: string }
   }
   'AWS::SNS::TopicPolicy': Policy & { Topics: string[] }
+  'AWS::SQS::Queue': { RedrivePolicy?: { deadLetterTargetArn: string } }
   'AWS::SQS::QueuePolicy': Policy & { Queues: string[] }
   'Custom::Trigger': { ServiceToken: string; HandlerArn: string }
 }

@@ -6,6 +6,7 @@ import { openWorkspace } from '../../../scripts/support/workspace.js'
 import { type AppName, apps } from './apps.js'
 import { Deployment } from './deployment.js'
 import { addFunctionRequests } from './function-requests.js'
+import { addOperatorRequests } from './operator-requests.js'
 import { type AttachedStatement, listStatements } from './policies.js'
 import { type Removal, removals } from './removals.js'
 import { RequestList } from './request-list.js'
@@ -32,6 +33,7 @@ async function checkApp(name: AppName): Promise<string> {
   const list = new RequestList(deployment)
   addFunctionRequests(list)
   addServiceRequests(list)
+  addOperatorRequests(list)
   requestLists.set(name, list)
 
   const failures = await listFailures(list, listStatements(deployment))
