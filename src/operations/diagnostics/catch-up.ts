@@ -1,8 +1,8 @@
-// Recognizes the backlog that a pause leaves behind. It needs no fix, but its measurements look like a bottleneck.
+// Recognizes the backlog that a pause or an outage leaves behind. It needs no fix, but its measurements look like a bottleneck.
 import type { Cause } from '../../store/monitor/causes.js'
-import type { Resume } from '../../store/monitor/resumes.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
+import type { Recovery } from './recoveries.js'
 import { getMaxStartDelayMs } from './relay.js'
 import type { Throughput } from './throughput.js'
 
@@ -12,43 +12,51 @@ const MIN_SHRINK_FACTOR = 1.05
 /** How much longer than predicted a catch-up can take, since the rates vary. */
 const DURATION_TOLERANCE = 2
 
-/** Returns the resume that a destination is catching up from, unless its backlog has stopped shrinking. */
-export function findCatchUp(cause: Cause, throughput: Throughput | null, state: DeliveryState): Resume | undefined {
-  const resume = state.resumes?.find(({ destination }) => destination === cause.destination)
-  if (resume === undefined) {
-    return undefined
-  }
+export function findRecovery({ recoveries }: DeliveryState, destination: string): Recovery | undefined {
+  return recoveries?.find((recovery) => recovery.destination === destination)
+}
 
+/** Returns whether a backlog is left over from before a recovery, and hasn't stopped shrinking. */
+export function isDraining(
+  cause: Cause,
+  throughput: Throughput | null,
+  recovery: Recovery,
+  state: DeliveryState,
+): boolean {
   const traffic = state.traffic.destinations.find(({ destination }) => destination === cause.destination)
   const deliveredByMinute = traffic?.deliveredByMinute ?? []
-  const sinceResumeMs = state.nowMs - resume.atMs
-  const predatesResume = cause.oldestMs <= resume.atMs
-  if (predatesResume && isTooEarlyToJudge(sinceResumeMs, deliveredByMinute, state)) {
-    return resume
+  const sinceRecoveryMs = state.nowMs - recovery.atMs
+  const predatesRecovery = cause.oldestMs <= recovery.atMs
+  if (predatesRecovery && isTooEarlyToJudge(sinceRecoveryMs, deliveredByMinute, state)) {
+    return true
   }
 
   // Also consider the last minute because the current rate dips between relay runs.
   const delivered = Math.max(throughput?.delivered ?? 0, deliveredByMinute.at(-1) ?? 0)
   const written = throughput?.written ?? 0
   if (delivered <= MIN_SHRINK_FACTOR * written) {
-    return undefined
+    return false
   }
 
-  // Events that queued up behind the pause's backlog are part of the catch-up, but a much later burst isn't.
-  const predictedMs = ((resume.atMs - resume.pausedAtMs) * written) / (delivered - written)
-  return predatesResume || sinceResumeMs <= DURATION_TOLERANCE * predictedMs ? resume : undefined
+  // Events that queued up behind the backlog are part of the catch-up, but a much later burst isn't.
+  const predictedMs = ((recovery.atMs - recovery.stoppedAtMs) * written) / (delivered - written)
+  return predatesRecovery || sinceRecoveryMs <= DURATION_TOLERANCE * predictedMs
 }
 
 export function isCatchingUp(diagnostic: Diagnostic): boolean {
-  return 'resumedAtMs' in diagnostic
+  return 'resumedAtMs' in diagnostic || 'recoveredAtMs' in diagnostic
 }
 
-/** Returns whether the relay hasn't had a full minute to deliver since the resume. */
-function isTooEarlyToJudge(sinceResumeMs: number, deliveredByMinute: readonly number[], state: DeliveryState): boolean {
-  if (sinceResumeMs < MINUTE_MS) {
+/** Returns whether the relay hasn't had a full minute to deliver since the recovery. */
+function isTooEarlyToJudge(
+  sinceRecoveryMs: number,
+  deliveredByMinute: readonly number[],
+  state: DeliveryState,
+): boolean {
+  if (sinceRecoveryMs < MINUTE_MS) {
     return true
   }
 
-  const earlierMinutes = deliveredByMinute.slice(-Math.floor(sinceResumeMs / MINUTE_MS), -1)
-  return sinceResumeMs < getMaxStartDelayMs(state) + MINUTE_MS && earlierMinutes.every((events) => events === 0)
+  const earlierMinutes = deliveredByMinute.slice(-Math.floor(sinceRecoveryMs / MINUTE_MS), -1)
+  return sinceRecoveryMs < getMaxStartDelayMs(state) + MINUTE_MS && earlierMinutes.every((events) => events === 0)
 }

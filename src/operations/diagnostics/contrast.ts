@@ -1,6 +1,6 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import type { Cause } from '../../store/monitor/causes.js'
-import { type EventTraits, hasAcceptedSince, sampleAccepted, sampleRejected } from '../../store/monitor/samples.js'
+import { type EventTraits, readFirstAcceptedMs, sampleAccepted, sampleRejected } from '../../store/monitor/samples.js'
 import { findSharedTraits, type SharedTraits } from './shared-traits.js'
 
 /** A property that all rejected events have. */
@@ -65,7 +65,7 @@ export async function readContrasts(
 
     const endedMs = Math.max(fromMs, lastTriedMs) + IN_FLIGHT_MS
     const mayHaveRecovered =
-      accepted.length === 0 && (await hasAcceptedSince(executor, schema, { destination, fromMs: endedMs }))
+      accepted.length === 0 && (await readFirstAcceptedMs(executor, schema, { destination, fromMs: endedMs })) !== null
 
     const lastAcceptedMs = accepted.length === 0 ? null : Math.max(...accepted.map(({ acceptedMs }) => acceptedMs))
     const isInterleaved = rejected.some(({ triedMs }) => (triedMs ?? Infinity) + IN_FLIGHT_MS < (lastAcceptedMs ?? 0))

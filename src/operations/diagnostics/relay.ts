@@ -16,7 +16,7 @@ const TICK_DELAY_MS = 2 * 3_600_000
 /**
  * Returns the recorded schedule. Falls back to an estimate from recent runs, which doorbell calls or outages can skew.
  */
-export function resolveRelaySchedule({ schedule, life }: DeliveryState): RelaySchedule {
+export function resolveRelaySchedule({ schedule, life }: Pick<DeliveryState, 'schedule' | 'life'>): RelaySchedule {
   const tickSeconds = Math.max(MIN_TICK_SECONDS, life.relay.everySeconds ?? 0)
   return schedule ?? { profile: tickSeconds < 300 ? 'continuous' : 'drain', tickSeconds }
 }
@@ -30,7 +30,7 @@ export function getMaxIdleMs({ schedule }: DeliveryState): number | undefined {
 }
 
 /** Returns how long due events can wait for a healthy relay to start if nothing rings it. */
-export function getMaxStartDelayMs(state: DeliveryState): number {
+export function getMaxStartDelayMs(state: Pick<DeliveryState, 'schedule' | 'life'>): number {
   const { profile, tickSeconds } = resolveRelaySchedule(state)
   if (profile === 'continuous') {
     return 0

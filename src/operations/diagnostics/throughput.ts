@@ -1,5 +1,6 @@
 import { areCountsLimited, type Backlog, isBacklogDeep, secondsForCurrentRates } from '../../core/model/backlog.js'
 import type { DestinationTraffic } from '../../store/monitor/traffic.js'
+import { findRecovery } from './catch-up.js'
 import type { DeliveryState } from './delivery-state.js'
 
 /** A destination's write and delivery rates, in events per minute. */
@@ -18,6 +19,12 @@ export interface DestinationThroughput extends Throughput {
   readonly destination: string
 }
 
+/** A destination's traffic, adjusted for its state. */
+interface CurrentTraffic extends DestinationTraffic {
+  /** Set if delivery has only just restarted, so the rate is too unsteady for an estimate. */
+  readonly isStarting?: true
+}
+
 /** The minimum write rate for reporting a growing backlog. A lighter load can't be the cause. */
 const MIN_LOAD_PER_MINUTE = 60
 /** The minimum event age that counts as a backlog. Shorter waits are normal and too brief to estimate a drain time. */
@@ -25,7 +32,7 @@ const MIN_BACKLOG_SECONDS = 10
 
 /** Returns the current rates if there is a backlog, and otherwise the averages of the last five minutes. */
 export function computeThroughput(
-  traffic: DestinationTraffic,
+  traffic: CurrentTraffic,
   { due, ageSeconds }: Pick<Backlog, 'due' | 'ageSeconds'>,
 ): Throughput {
   if (due === 0 || ageSeconds < MIN_BACKLOG_SECONDS) {
@@ -38,30 +45,39 @@ export function computeThroughput(
 
   // Use the current rate because a longer average would include the burst or outage that caused the backlog.
   const written = traffic.current.writtenPerMinute
-  // Fall back to the last minute because a slow destination may not have completed a request in the last few seconds.
-  const lastMinute = traffic.deliveredByMinute.at(-1) ?? 0
-  const delivered = traffic.current.deliveredPerMinute > 0 ? traffic.current.deliveredPerMinute : lastMinute
+  const delivered = traffic.current.deliveredPerMinute
   const drainPerMinute = delivered - written
 
   return {
     written: roundRate(written),
     delivered: roundRate(delivered),
-    secondsLeft: drainPerMinute > 0 ? (due / drainPerMinute) * 60 : null,
+    secondsLeft: drainPerMinute > 0 && traffic.isStarting !== true ? (due / drainPerMinute) * 60 : null,
   }
 }
 
-/** Returns each destination's traffic. Just after a resume, the current delivery rate excludes the paused time. */
-export function listTraffic({ traffic, resumes, nowMs }: DeliveryState): readonly DestinationTraffic[] {
+/** Returns each destination's traffic, with the best estimate of its current delivery rate. */
+export function listTraffic(state: DeliveryState): readonly CurrentTraffic[] {
+  const { traffic, destinations, nowMs } = state
   return traffic.destinations.map((rates) => {
-    const resume = resumes?.find(({ destination }) => destination === rates.destination)
+    const { destination, current, deliveredByMinute } = rates
+    const withRate = (deliveredPerMinute: number): CurrentTraffic => ({
+      ...rates,
+      current: { ...current, deliveredPerMinute },
+    })
+
+    // Just after a recovery, exclude the time when delivery was stopped.
+    const recovery = findRecovery(state, destination)
     const windowMs = 1000 * secondsForCurrentRates
-    if (resume === undefined || nowMs - resume.atMs >= windowMs) {
-      return rates
+    if (recovery !== undefined && nowMs - recovery.atMs < windowMs) {
+      const stoppedMs = recovery.atMs - Math.max(recovery.stoppedAtMs, nowMs - windowMs)
+      const rate = (current.deliveredPerMinute * windowMs) / Math.max(1000, windowMs - stoppedMs)
+      return { ...withRate(rate), isStarting: true }
     }
 
-    const pausedMs = resume.atMs - Math.max(resume.pausedAtMs, nowMs - windowMs)
-    const deliveredPerMinute = (rates.current.deliveredPerMinute * windowMs) / Math.max(1000, windowMs - pausedMs)
-    return { ...rates, current: { ...rates.current, deliveredPerMinute } }
+    // Fall back to the last minute because a slow destination may not have completed a request in the last few seconds.
+    const backlog = destinations.find((entry) => entry.destination === destination)
+    const isStopped = backlog !== undefined && (backlog.paused !== null || backlog.retrying >= backlog.due)
+    return current.deliveredPerMinute > 0 || isStopped ? rates : withRate(deliveredByMinute.at(-1) ?? 0)
   })
 }
 

@@ -13,7 +13,7 @@ export interface DestinationState {
 
 export function describeDestinationState(
   backlog: Backlog,
-  { causes, paces, pauses }: DeliveryState,
+  { causes, paces, pauses, recoveries }: DeliveryState,
   checks: readonly Check[],
 ): DestinationState {
   const { destination, configured, paused, due } = backlog
@@ -33,9 +33,10 @@ export function describeDestinationState(
     return buildState('failed', `${rejectsAll ? 'rejecting' : 'down'}: ${paused.errorCode}`)
   }
 
-  const rejection = causes.find(
-    (cause) => cause.destination === destination && !cause.failed && cause.errorCode !== null,
-  )
+  const earlierErrorCodes = recoveries?.find((entry) => entry.destination === destination)?.earlierErrorCodes ?? []
+  const rejection = causes
+    .filter((cause) => cause.destination === destination && !cause.failed)
+    .find(({ errorCode }) => errorCode !== null && !earlierErrorCodes.includes(errorCode))
   if (rejection !== undefined) {
     return buildState('pending', `retrying: ${rejection.errorCode}`)
   }

@@ -65,6 +65,18 @@ export function explainOutage(diagnostic: DiagnosticWithCause<'destination-down'
   return { evidence, advice: adviseOnServerError(diagnostic) ?? appendNextStep(fix, diagnostic) }
 }
 
+/** Lists the steps that remain before a destination can be resumed. Nothing shows whether they've been taken. */
+export function explainPausedAfterError(
+  error: DeliveryError,
+  { needsSubscribers }: { readonly needsSubscribers: boolean },
+): { readonly evidence: readonly string[]; readonly advice: string } {
+  const fix = `if the problem is not fixed yet, ${error.advice ?? fixes[error.kind]}`
+  const resume = needsSubscribers
+    ? 'Subscribe its consumers before you resume it, or they will not receive its events'
+    : 'Then resume the destination'
+  return { evidence: describeLoss(error), advice: `${fix}. ${resume}` }
+}
+
 export function explainRetrying(
   diagnostic: DiagnosticWithCause<'events-retrying'>,
   age: string,

@@ -4,7 +4,6 @@ import type { SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { resolveEngine } from '../engine.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { selectOldestQueued } from '../shared/search.js'
-import { readDatabaseNowMs } from './doctor.js'
 
 /** Event properties that are likely to affect whether a destination accepts the event. */
 export interface EventTraits {
@@ -81,15 +80,23 @@ export async function sampleAccepted(
   return rows.map((row) => ({ ...toEventTraits(row), acceptedMs: integer(row, 'accepted_ms') }))
 }
 
-/** Returns whether a destination has accepted any event since the specified time. */
-export async function hasAcceptedSince(
+/** Returns when a destination first accepted an event at or after the specified time, or null if it hasn't. */
+export async function readFirstAcceptedMs(
   executor: SqlExecutor,
   schema: string,
   { destination, fromMs }: { readonly destination: string; readonly fromMs: number },
-): Promise<boolean> {
-  const untilMs = await readDatabaseNowMs(executor)
-  const accepted = await sampleAccepted(executor, schema, { destination, fromMs, untilMs })
-  return accepted.length > 0
+): Promise<number | null> {
+  const { quoted, dialect } = await resolveEngine(executor)
+  const { index, condition, columns } = dialect.receiptsWithOutcome('delivered', ':destination')
+  const sql = `SELECT /*+ INDEX(s ${index}) */ ${dialect.milliseconds('s.at', 'accepted_ms')}
+    FROM ${quoted(schema)}.receipts s
+    WHERE ${condition}
+      AND s.at >= ${dialect.timestamp(':from_ms')}
+    ORDER BY ${columns.join(', ')}
+    LIMIT 1`
+
+  const [row] = (await executor.execute({ sql, parameters: { destination, from_ms: fromMs }, repeatable: true })).rows
+  return row === undefined ? null : integer(row, 'accepted_ms')
 }
 
 /** LIMIT forces one primary key lookup per sampled row, regardless of table statistics. */

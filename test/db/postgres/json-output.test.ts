@@ -51,8 +51,8 @@ const unreachedFields: Readonly<Record<string, readonly string[]>> = {
   'events-missed': ['reason'] satisfies DiagnosticField<'events-missed'>[],
   'rows-held': ['count'] satisfies DiagnosticField<'rows-held'>[],
   'adoption-broken': ['seenBy'] satisfies DiagnosticField<'adoption-broken'>[],
-  'destination-paused': ['waitsFor', 'formerNames'] satisfies DiagnosticField<'destination-paused'>[],
-  'backlog-late': ['resumedAtMs'] satisfies DiagnosticField<'backlog-late'>[],
+  'destination-paused': ['error', 'waitsFor', 'formerNames'] satisfies DiagnosticField<'destination-paused'>[],
+  'backlog-late': ['resumedAtMs', 'recoveredAtMs'] satisfies DiagnosticField<'backlog-late'>[],
   'events-retrying': ['bottleneck'] satisfies DiagnosticField<'events-retrying'>[],
   checks: ['problems', 'value', 'mayHaveRecovered', 'flood', 'percent'] satisfies Field<Diagnostic>[],
 }

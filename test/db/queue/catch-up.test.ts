@@ -1,18 +1,29 @@
-import { expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { diagnose } from '../../../src/operations/diagnostics/diagnose.js'
 import { readResumes } from '../../../src/store/monitor/resumes.js'
 import { runOnDatabase } from '../../support/commands/fake-terminal.js'
-import { startQueueRig } from '../../support/database/queue-rig.js'
+import { delivered, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('catch_up')
 const outbox = (...args: readonly string[]) => runOnDatabase(rig.url, args)
 
-test('outbox status says that only the resumed destination is catching up', async () => {
-  const now = rig.engine === 'mysql' ? 'UTC_TIMESTAMP(3)' : 'now()'
-  await rig.clear(['a', 'b', 'c'], [{ eventType: '*', to: ['a', 'b', 'c'] }])
+const now = rig.engine === 'mysql' ? 'UTC_TIMESTAMP(3)' : 'now()'
+const secondsAgo = (seconds: number) => `${now} - INTERVAL '${seconds}' SECOND`
+
+async function startWithRelay(destinations: string[]): Promise<void> {
+  await rig.clear(destinations, [{ eventType: '*', to: destinations }])
+  await rig.query('DELETE FROM outbox.passes')
   await rig.query(`INSERT INTO outbox.passes (id, kind, version, started_at, ended_at, totals)
     VALUES ('1', 'relay', '1.0.0', ${now}, ${now}, '{}')`)
+}
+
+test('outbox status says that only the resumed destination is catching up', async () => {
+  await startWithRelay(['a', 'b', 'c'])
   await rig.write('E')
-  await rig.query(`UPDATE outbox.queue SET due_at = ${now} - INTERVAL '120' SECOND`)
+  await rig.query(`UPDATE outbox.queue SET due_at = ${secondsAgo(120)}`)
 
   for (const [command, destination] of [
     ['pause', 'a'],
@@ -29,4 +40,86 @@ test('outbox status says that only the resumed destination is catching up', asyn
   expect(out).toContain('"a" is catching up after a pause')
   expect(out).toContain('"b" is paused')
   expect(out).toContain('events are late at "c"')
+})
+
+describe('a destination whose events were rejected two minutes ago', () => {
+  const missing = {
+    kind: 'retry',
+    charge: false,
+    delayMs: 0,
+    errorCode: 'ResourceNotFoundException',
+    error: 'no bus',
+  } as const
+
+  async function rejectEvents(): Promise<void> {
+    await startWithRelay(['a'])
+    await rig.write('E', null, 5)
+    await rig.settle('a', await rig.claim('a'), missing)
+    await rig.query(`UPDATE outbox.queue SET due_at = ${secondsAgo(120)}, tried_at = ${secondsAgo(60)}`)
+  }
+
+  const recoveries = {
+    'a pause': async () => {
+      await outbox('pause', 'a', '--reason', 'test')
+      await outbox('resume', 'a', '--reason', 'test')
+      await rig.query(`UPDATE outbox.audit SET at = ${secondsAgo(5)}`)
+    },
+    'an outage': async () => {
+      await rig.settle('a', await rig.claim('a', { maxRows: 1 }), delivered)
+      await rig.query(`UPDATE outbox.receipts SET at = ${secondsAgo(5)}`)
+    },
+  }
+
+  test.each(['a pause', 'an outage'] as const)('is only catching up after %s until it fails again', async (stop) => {
+    await rejectEvents()
+    await recoveries[stop]()
+
+    const { out: recovered } = await outbox('status')
+    await rig.settle('a', await rig.claim('a'), missing)
+    const { out: brokenAgain } = await outbox('status')
+
+    expect(recovered).toContain(`"a" is catching up after ${stop}`)
+    expect(recovered).not.toMatch(/Action required|ResourceNotFound/)
+    expect(brokenAgain).toMatch(/ResourceNotFoundException at "a"[^]*Action required/)
+  })
+
+  test('has not had an outage if it kept accepting other events', async () => {
+    await rejectEvents()
+    await rig.settle('a', await rig.claim('a', { maxRows: 1 }), delivered)
+    await rig.query(`UPDATE outbox.receipts SET at = ${secondsAgo(100)}`)
+
+    expect((await outbox('status')).out).toMatch(/ResourceNotFoundException at "a"[^]*Action required/)
+  })
+
+  test('keeps its error and the remaining steps while it is paused', async () => {
+    await rejectEvents()
+    await outbox('pause', 'a', '--reason', 'test')
+
+    const { out } = await outbox('status')
+
+    expect(out).toMatch(/"a" is paused after ResourceNotFoundException[^]*replay the events[^]*last error: no bus/)
+    expect(out).toMatch(/if the problem is not fixed yet, create[^]*Subscribe its consumers before you resume it/)
+  })
+})
+
+test('a resume between two reads is not reported as an outage', async () => {
+  await startWithRelay(['a'])
+  await outbox('pause', 'a', '--reason', 'test')
+  const handle = openDatabase({ kind: 'direct', url: rig.url })
+  onTestFinished(() => handle.close())
+  const database: SqlDatabase = {
+    serverVersion: (options) => handle.serverVersion(options),
+    begin: (options) => handle.begin(options),
+    execute: async (statement, options) => {
+      const result = await handle.execute(statement, options)
+      if (result.rows.some((row) => 'blocked_keys' in row)) {
+        await outbox('resume', 'a', '--reason', 'test')
+      }
+      return result
+    },
+  }
+
+  const diagnostics = diagnose(await readDeliveryState(database, 'outbox'))
+
+  expect(diagnostics).toEqual([])
 })

@@ -856,18 +856,20 @@ describe('a backlog after a ten-minute pause', () => {
     readonly minutes: readonly number[]
     /** Defaults to the age of an event from the start of the pause. */
     readonly ageSeconds?: number
+    readonly after?: 'pause' | 'outage'
     readonly state?: Partial<DeliveryState>
   }
 
   function findProblemsAfterResume(scenario: Scenario): string[] {
     const { resumedSecondsAgo, written, delivered, minutes, ageSeconds = 600 + resumedSecondsAgo, state } = scenario
+    const { after = 'pause' } = scenario
     const atMs = nowMs - 1000 * resumedSecondsAgo
     const rates = traffic(written, delivered)
 
     return findProblems({
       destinations: [{ ...healthyBacklog, due: 3000, ageSeconds }],
       causes: [{ ...cause, events: 3000, oldestMs: nowMs - 1000 * ageSeconds }],
-      resumes: [{ destination: 'orders', atMs, pausedAtMs: atMs - 600_000 }],
+      recoveries: [{ destination: 'orders', after, atMs, stoppedAtMs: atMs - 600_000, earlierErrorCodes: ['Old'] }],
       traffic: { ...rates, destinations: [{ ...rates.destinations[0]!, deliveredByMinute: minutes }] },
       ...state,
     })
@@ -881,15 +883,48 @@ describe('a backlog after a ten-minute pause', () => {
     life: { relay: buildPass(HOUR_MS), cleanup: buildPass(HOUR_MS) },
   } as const
 
-  test('has an estimate that ignores the paused part of the last ten seconds', () => {
-    // 100 deliveries in the second since the resume are 6,000 per minute, and 3,000 / (6,000 - 1,500) is 40 seconds.
+  test('has no estimate until it has been delivering for ten seconds', () => {
     expect(findProblemsAfterResume({ resumedSecondsAgo: 1, written: 1500, delivered: 600, minutes: [100] })).toEqual([
       `overdue problem: "orders" is catching up after a pause
 - 3000 events are waiting, the oldest for 10 minutes
 - it was resumed 1 second ago
-- 6000 events are delivered per minute, and 1500 are written
-It recovers automatically: the backlog will clear in about 40 seconds`,
+It recovers automatically: check again in a minute for an estimate of when the backlog will clear`,
     ])
+  })
+
+  const rejectedWith = (errorCode: string): Partial<DeliveryState> => ({
+    causes: [
+      { ...cause, events: 2800, oldestMs: nowMs - 800_000 },
+      { ...cause, events: 150, behind: 50, errorCode, oldestMs: nowMs - 800_000 },
+    ],
+  })
+
+  test('includes the events that were last rejected before an outage ended', () => {
+    const scenario = { ...draining, after: 'outage', resumedSecondsAgo: 200, state: rejectedWith('Old') } as const
+
+    // 3,000 / (600 - 300) is 10 minutes.
+    expect(findProblemsAfterResume(scenario)).toEqual([
+      `overdue problem: "orders" is catching up after an outage
+- 3000 events are waiting, the oldest for 13 minutes
+- delivery restarted 3 minutes ago
+- 600 events are delivered per minute, and 300 are written
+It recovers automatically: the backlog will clear in about 10 minutes`,
+    ])
+  })
+
+  test('does not hide an error that has occurred since the resume', () => {
+    expect(findProblemsAfterResume({ ...idle, resumedSecondsAgo: 5, state: rejectedWith('New') })).toEqual([
+      expect.stringContaining('is catching up after a pause\n- 2800 events'),
+      expect.stringMatching(/New at "orders"[^]*Action required/),
+    ])
+  })
+
+  test('is not explained by timings from before the recovery', () => {
+    const loads = buildLoads({ requestMs: 4867, busyPercent: 100 }, 60_000)
+
+    const [problem] = findProblemsAfterResume({ ...draining, written: 900, resumedSecondsAgo: 61, state: { loads } })
+
+    expect(problem).toContain('the bottleneck has not been measured yet')
   })
 
   test.each<[string, Scenario]>([
