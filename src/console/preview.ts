@@ -1,12 +1,13 @@
 import type { SqlDatabase } from '../core/ports/index.js'
 import { boundFilter, excludeLaterChanges, excludeLaterWrites } from '../operations/actions/bound-filter.js'
 import { describeAction } from '../operations/actions/catalog.js'
+import { findFirstDiscardFilter } from '../operations/actions/discard-order.js'
 import { findAwakeWarning } from '../operations/actions/keeps-awake.js'
 import { findDestinationsToPause } from '../operations/actions/pause-first.js'
 import { findPreviewRisk } from '../operations/actions/preview-risk.js'
 import { countSkipped, getQueuesInFlight } from '../operations/actions/skipped.js'
 import { resolveFilter } from '../operations/input/event-ids.js'
-import { readRepairLimits } from '../operations/repair/limits.js'
+import { readReplayLimits } from '../operations/repair/replay-limits.js'
 import { countQueued, previewAction, type QueuedEvents } from '../store/actions/actions.js'
 import { readGroups } from '../store/list/queued-groups.js'
 import { readDatabaseNowMs } from '../store/monitor/doctor.js'
@@ -42,6 +43,7 @@ export async function readPreview(
     action === 'discard'
       ? await findDestinationsToPause(database, schema, { filter, queued, batchEvents: maxBatchSize })
       : []
+  const firstFilter = findFirstDiscardFilter(bounded, queued, maxBatchSize)
   // Excluding later events can't make an earlier one overtake them, so it doesn't add to a card's risk.
   const risk = await findPreviewRisk(database, schema, isDueOnly ? { action, filter } : bounded, preview, queued)
 
@@ -50,8 +52,9 @@ export async function readPreview(
     ...(risk !== null && { risk }),
     ...(await findAwakeWarning(database, schema, bounded)),
     ...otherStatuses,
-    ...(await readRepairLimits(database, schema, filter)),
+    ...(await readReplayLimits(database, schema, { action, filter })),
     ...(pauseFirst.length > 0 && { pauseFirst }),
+    ...(firstFilter !== null && { firstFilter }),
     eventTypes: preview.events === 0 ? [] : await listEventTypes(database, schema, bounded),
     acknowledged,
     held,

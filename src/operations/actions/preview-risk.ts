@@ -7,6 +7,7 @@ import { readOperatorPauses } from '../../store/actions/pause.js'
 import { readQueuedTraits } from '../../store/actions/queued-traits.js'
 import { describeAction, type EventIntent } from './catalog.js'
 import { findReplayAgainRisk } from './replay-again-risk.js'
+import { findReplayRouteRisk } from './replay-route-risk.js'
 import { joinRisks } from './risks.js'
 
 /** Returns the harm that a previewed action can do, or null if it's safe for the events that it selects. */
@@ -38,7 +39,8 @@ export async function findPreviewRisk(
     hasDeliveredToTarget: traits.some(({ isDeliveredToTarget }) => isDeliveredToTarget),
     isTargetPaused: pauses.some(({ destination }) => destination === intent.filter.to),
   })
-  return joinRisks(risk, await findReplayAgainRisk(executor, schema, intent.filter, counts))
+  const againRisk = await findReplayAgainRisk(executor, schema, intent.filter, counts)
+  return joinRisks(await findReplayRouteRisk(executor, schema, intent), risk, againRisk)
 }
 
 function isThrottlingError(code: string | null): boolean {

@@ -115,6 +115,7 @@ export function findReplayRisk({ filter, events, hasOrderingKeys }: Selection): 
   return joinRisks(
     hasOrderingKeys && 'replayed events arrive after any newer events with the same key',
     filter.status !== 'discarded' && `${consumers} process an event twice if they already received it`,
+    filter.again === true && 'handlers also run for events that an operator discarded for their consumer',
     filter.again === true && 'any events that their handlers write without an idempotency key are duplicated',
     events > LARGE_REPLAY_EVENTS &&
       'a large replay can overload consumers, so set a rate in the console or use maxPerSecond',

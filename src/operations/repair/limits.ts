@@ -11,7 +11,7 @@ import { atLeast, quoteUnlessPlain } from '../format/text.js'
 
 const EARLY_EVENTS_LINK = '(docs/operate/runbook.md#early-events)'
 
-/** Human-readable text. The fields are set only for a replay with `missedBy`. */
+/** Human-readable text. The fields are set only for a replay. */
 export interface RepairLimits {
   readonly notes?: readonly string[]
   readonly warnings?: readonly string[]

@@ -71,9 +71,9 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
-  apply: async (executor, schema, { action, filter, maxRows, actor, reason, request }, options) => {
+  apply: async (executor, schema, { action, filter, maxRows, actor, reason, request, unmarked }, options) => {
     const outbox = quotedSchema(schema)
-    const parameters = { filter: JSON.stringify(filter), max_rows: maxRows, actor, reason, request }
+    const parameters = { filter: JSON.stringify({ ...filter, unmarked }), max_rows: maxRows, actor, reason, request }
     const auditArguments = ':actor, :reason, CAST(:request AS uuid)'
     const statement =
       action === 'replay'

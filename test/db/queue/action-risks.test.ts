@@ -98,7 +98,7 @@ test.each<[ActionName | 'retry', Setup, ActionFilter, RegExp]>([
   ['discard', 'a healthy event behind a failure', { orderingKey: 'k' }, /have not failed/],
   ['discard', 'a scheduled event', { eventType: 'E' }, /have not failed/],
   ['replay', 'a delivered event if destination b is Debezium', { again: true, to: 'b' }, /Debezium.*fail/],
-  ['replay', 'a delivered event if destination b is Debezium', { again: true }, /are duplicated$/],
+  ['replay', 'a delivered event if destination b is Debezium', { again: true }, /takes effect twice$/],
   ['replay', 'a delivered event', {}, /after any newer events.*without an inbox.*twice/],
   ['replay', 'a delivered event without a key', { again: true }, /^even .* with an inbox.*twice.*handlers write/],
   ['replay', 'a discarded event', { status: 'discarded' }, /after any newer events with the same key$/],

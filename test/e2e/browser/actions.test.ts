@@ -413,3 +413,27 @@ test('the Discard dialog recommends pausing the destination if discarding a fail
   await page.getByLabel('Type 1001 to confirm').waitFor()
   expect(await page.getByRole('dialog').innerText()).toContain('Pause "bus" before you continue')
 })
+
+test('a discard with multiple batches removes a failed event after the events that it blocks', async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, destination, ordering_key, payload)
+    SELECT 'Flood', 'bus', 'tenant-2', '{}' FROM generate_series(1, 1002);
+    UPDATE outbox.queue SET next_at = NULL, failed_at = due_at
+    WHERE seq = (SELECT min(seq) FROM outbox.queue WHERE event_type = 'Flood')`)
+
+  await open('#/events?status=failed&type=Flood')
+  await page.getByRole('button', { name: 'Discard' }).click()
+  await page.getByRole('button', { name: 'Include them' }).click()
+  await page.getByLabel('Type 1002 to confirm').fill('1002')
+  await page.getByLabel('Events per minute').selectOption('null')
+  await page.getByLabel('Reason').fill('written by a bug')
+  await page.getByRole('dialog').getByRole('button', { name: 'Discard 1,002 events' }).click()
+  await page.getByRole('button', { name: 'Done' }).waitFor()
+
+  const receipts = await incident.query(`SELECT count(*)::int AS events, min(seq) = min(min(seq)) OVER () AS has_head
+    FROM outbox.receipts WHERE event_type = 'Flood' AND outcome = 'discarded' GROUP BY act_id ORDER BY act_id`)
+  expect(receipts).toEqual([
+    { events: 1000, has_head: false },
+    { events: 1, has_head: false },
+    { events: 1, has_head: true },
+  ])
+})

@@ -5,6 +5,8 @@ import { callUntilResolved } from '../shared/call.js'
 export interface Plan {
   /** The action, with the filter that the preview returned. */
   readonly intent: Intent
+  /** Selects the matching events that must be changed before the others. */
+  readonly firstFilter: Intent['filter'] | undefined
   readonly events: number
   readonly reason: string
   /** The rate limit in events per minute, or null for no limit. */
@@ -30,7 +32,7 @@ const MAX_SEND_SIZE = 10_000
  * @throws Error with a message for the user, after the progress so far has been reported
  */
 export async function executeInBatches(
-  { intent, events, reason, perMinute }: Plan,
+  { intent, firstFilter, events, reason, perMinute }: Plan,
   stop: AbortSignal,
   onProgress: (progress: Progress) => void,
 ): Promise<void> {
@@ -38,6 +40,7 @@ export async function executeInBatches(
   const maxSize = intent.action === 'send' ? MAX_SEND_SIZE : maxBatchSize
   const batchSize = perMinute === null ? maxSize : Math.min(maxSize, Math.ceil(perMinute / 12))
 
+  let filter = firstFilter ?? intent.filter
   let progress: Progress = { requests: [], taken: 0 }
   while (progress.taken < events && !stop.aborted) {
     const startedAtMs = Date.now()
@@ -46,10 +49,14 @@ export async function executeInBatches(
     onProgress((progress = { ...progress, requests: [...progress.requests, request] }))
 
     const maxRows = Math.min(batchSize, events - progress.taken)
-    const batch = await callUntilResolved('act', { ...intent, reason, request, maxRows })
+    const batch = await callUntilResolved('act', { ...intent, filter, reason, request, maxRows })
     const changedCount = batch.events
     if (changedCount === 0) {
-      return
+      if (filter === intent.filter) {
+        return
+      }
+      filter = intent.filter
+      continue
     }
 
     const counts = progress.counts === undefined ? batch : addCounts(progress.counts, batch)

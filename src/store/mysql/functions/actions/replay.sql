@@ -2,8 +2,8 @@
 -- the number of new queue rows. If p_again is true, consumers' inboxes process the events again.
 -- Repeating a recorded p_request returns the earlier result and has no effect.
 --
--- p_events is a JSON array of {"id", "destination"}, in replay order. The caller selects these
--- events in mysql/operations.ts.
+-- p_events is a JSON array of {"id", "destination"}, in replay order. An optional "again" field
+-- overrides p_again. The caller selects these events in mysql/operations.ts.
 CREATE FUNCTION outbox.replay(
   p_events LONGTEXT,
   p_replay_id CHAR(36),

@@ -1,6 +1,6 @@
 -- Appends stored events to the queues again, in the order of p_events, and sets p_queued_rows to
 -- the number of new queue rows. p_events is a JSON array of {"id", "destination"}. An event without
--- a destination is routed like a new event.
+-- a destination is routed like a new event. An optional "again" field overrides p_again.
 --
 -- The caller must have called lock_history().
 CREATE PROCEDURE outbox.requeue(p_events JSON, p_replay_id CHAR(36), p_again BOOLEAN, OUT p_queued_rows INT)
@@ -22,17 +22,21 @@ BEGIN
       requested.id,
       COALESCE(requested.destination, route.destination) AS target,
       MIN(requested.position) AS position,
-      MIN(route.skips) AS skips
+      MIN(route.skips) AS skips,
+      COALESCE(MIN(requested.again), p_again) AS again
     FROM JSON_TABLE(p_events, '$[*]' COLUMNS (
       position FOR ORDINALITY,
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
-      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination',
+      again BOOLEAN PATH '$.again'
     )) requested
     STRAIGHT_JOIN destinations_of route -- Force one lookup per event, regardless of statistics.
       ON route.event_id = requested.id
     GROUP BY requested.id, target
   )
-  SELECT COUNT(*), JSON_ARRAYAGG(JSON_OBJECT('position', position, 'id', id, 'target', target, 'skips', skips))
+  SELECT
+    COUNT(*),
+    JSON_ARRAYAGG(JSON_OBJECT('position', position, 'id', id, 'target', target, 'skips', skips, 'again', again))
   INTO p_queued_rows, v_new_rows
   FROM routed
   -- Skip events that are already queued. Avoid NOT EXISTS, which could become an antijoin that
@@ -58,12 +62,13 @@ BEGIN
       + OCTET_LENGTH(CONCAT_WS('', event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key, event.headers))
       + IF(OCTET_LENGTH(event.payload) <= c_max_inline_payload_bytes, OCTET_LENGTH(event.payload), 0),
     p_replay_id,
-    p_again
+    new_row.again
   FROM JSON_TABLE(v_new_rows, '$[*]' COLUMNS (
     position INT PATH '$.position',
     id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
     target VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.target',
-    skips BOOLEAN PATH '$.skips'
+    skips BOOLEAN PATH '$.skips',
+    again BOOLEAN PATH '$.again'
   )) new_row
   STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
     ON event.id = new_row.id

@@ -29,7 +29,7 @@ BEGIN
   DECLARE v_from DATETIME(6) DEFAULT c_epoch + INTERVAL p_from_ms * 1000 MICROSECOND;
   DECLARE v_until DATETIME(6) DEFAULT c_epoch + INTERVAL p_until_ms * 1000 MICROSECOND;
   DECLARE v_end_ms, v_first_ms, v_events, v_group_count, v_records BIGINT;
-  DECLARE v_groups JSON;
+  DECLARE v_groups, v_others JSON;
 
   -- End the page on a whole millisecond. Positions are in milliseconds, so they can't distinguish
   -- receipts within the same millisecond.
@@ -45,6 +45,25 @@ BEGIN
     LIMIT p_rows, 1
   ) page_end;
   SET v_until = c_epoch + INTERVAL v_end_ms * 1000 MICROSECOND;
+
+  -- Find the queues of the other declared consumers, as in consumer-queues.ts.
+  SELECT COALESCE(JSON_ARRAYAGG(other.name), JSON_ARRAY())
+  INTO v_others
+  FROM (
+    SELECT alias.name
+    FROM meta
+    CROSS JOIN JSON_TABLE(meta.expected_consumers, '$.consumers[*]' COLUMNS (
+      name VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.name'
+    )) declared
+    JOIN destinations named
+      ON named.name = declared.name
+      AND (named.target IS NULL OR named.target LIKE 'http%//%')
+    JOIN destinations alias
+      ON alias.name = named.name
+      OR alias.target = named.target AND named.target LIKE 'http%//%/%'
+    GROUP BY alias.name
+    HAVING NOT MAX(named.name = p_consumer)
+  ) other;
 
   WITH unrecorded AS (
     SELECT
@@ -92,6 +111,16 @@ BEGIN
           AND later.replay_id IS NULL
           AND later.at > unrecorded.at
       )
+      -- Ignore an event that a service addressed to another consumer, unless an operator rerouted it
+      -- to a destination that this consumer might read.
+      AND (
+        JSON_CONTAINS(v_others, JSON_QUOTE(delivery.destination))
+        AND JSON_CONTAINS(v_others, JSON_QUOTE((
+          SELECT event.destination
+          FROM events event FORCE INDEX (PRIMARY)
+          WHERE event.id = unrecorded.event_id
+        )))
+      ) IS NOT TRUE
   ),
   earliest_groups AS (
     SELECT

@@ -1,0 +1,42 @@
+import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import { resolveEngine } from '../engine.js'
+import type { ActionFilter } from '../shared/engine-port.js'
+import { buildRenameSql } from '../shared/renames.js'
+import { text } from '../shared/row.js'
+import { buildFilterConditions } from '../shared/search.js'
+import { paginateFilter } from './action-pages.js'
+import { findRenames } from './actions.js'
+
+/** Keeps the response small even if every event has a different type. */
+const MAX_COMBINATIONS = 1000
+
+/** Returns the event types among the receipts that match a replay's filter, keyed by the destination they're sent to. */
+export async function readReplayedTypes(
+  executor: SqlExecutor,
+  schema: string,
+  filter: ActionFilter,
+): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+  const { quoted, dialect } = await resolveEngine(executor)
+  const outbox = quoted(schema)
+  const renames = await findRenames(executor, schema, filter.destination)
+
+  const types = new Map<string, Set<string>>()
+  for await (const page of paginateFilter(executor, schema, { action: 'replay', filter })) {
+    const parameters: Record<string, SqlParameter> = { outcome: filter.status ?? 'delivered' }
+    const { currentName, isAtDestination } = buildRenameSql({ ...page, renames }, parameters, dialect)
+    const { ofReceipts } = buildFilterConditions({ ...page, destination: undefined }, parameters, dialect)
+    const sql = `SELECT DISTINCT ${currentName} AS destination, s.event_type
+      FROM ${outbox}.receipts s
+      WHERE ${ofReceipts(outbox)}
+        AND ${isAtDestination}
+        AND s.outcome = :outcome
+        AND s.event_type IS NOT NULL
+      LIMIT ${MAX_COMBINATIONS}`
+
+    for (const row of (await executor.execute({ sql, parameters, repeatable: true })).rows) {
+      const target = filter.to ?? text(row, 'destination')
+      types.set(target, (types.get(target) ?? new Set<string>()).add(text(row, 'event_type')))
+    }
+  }
+  return types
+}
