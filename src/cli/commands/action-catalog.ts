@@ -12,6 +12,7 @@ export const actionCommands: readonly ActionCommand[] = [
       ['outbox retry --error Webhook400 --dry-run', 'count the matching events'],
       ['outbox retry --destination queue --status failed --reason "fixed"', 'only the failed events'],
       ['outbox retry --destination queue --status pending --reason "it is back"', 'skip the backoff after an outage'],
+      ['outbox retry --consumer stock --reason "fixed"', "move a consumer's dead letters back to its queue"],
     ],
   },
   {
@@ -45,12 +46,18 @@ export const actionCommands: readonly ActionCommand[] = [
   {
     action: 'discard',
     ...eventActions.discard,
+    atConsumer: {
+      description: 'make this consumer skip delivered events instead; a filter or --all selects its failures',
+      states: ['failing', 'gave-up', 'unhandled'],
+    },
     examples: [
       [
         'outbox discard --type OrderPaid --written-from 3h --written-until 2h --dry-run',
         'count events in a time range',
       ],
       [`outbox discard --id ${EXAMPLE_ID} --destination bus --reason invalid`, 'discard it at one destination'],
+      [`outbox discard --id ${EXAMPLE_ID} --consumer stock --reason invalid`, 'make a consumer skip it'],
+      ['outbox discard --consumer stock --error TypeError --dry-run', "count a consumer's failures with one error"],
     ],
   },
   {

@@ -1,7 +1,9 @@
 import { statusLabel } from '../../core/model/debezium.js'
+import { describeOutcome } from '../../operations/format/outcome-text.js'
 import { formatDeliveryError, formatRelativeTime } from '../../operations/format/text.js'
 import { printable } from '../../platform/escape.js'
 import { pluralize, truncateText } from '../../platform/text.js'
+import type { ConsumerRow } from '../../store/consumers/list.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { describeDestination } from './filter-text.js'
 import type { Terminal } from './terminal.js'
@@ -12,28 +14,46 @@ import { fitsWidth, wrapList, wrapProse } from './wrap.js'
 const MAX_ID_CHARS = 100
 
 /**
- * Formats a table with one row per event and destination. In a terminal, reasons go below the row to save width. If
- * the table still doesn't fit, each row becomes a short paragraph.
+ * Formats a table with one row per event and destination. In a terminal, reasons and consumers go below the row to
+ * save width. If the table still doesn't fit, each row becomes a short paragraph.
  */
 export function formatEvents(
-  events: readonly EventStatus[],
+  events: readonly ConsumerRow[],
   nowMs: number,
   { stdoutIsTerminal, outWidth }: Pick<Terminal, 'stdoutIsTerminal' | 'outWidth'>,
 ): string[] {
-  const columns = buildColumns(nowMs)
+  const columns = buildColumns(nowMs).map(allowDeleted)
   if (stdoutIsTerminal !== true) {
-    return tableLines([...columns, { title: 'WAITS FOR, LAST ERROR', value: describeDelay }], events)
+    columns.push(allowDeleted({ title: 'WAITS FOR, LAST ERROR', value: describeDelay }))
+    if (events.some(({ consumers }) => consumers.length > 0)) {
+      columns.push({ title: 'CONSUMERS', value: (event) => describeConsumers(event).join('; ') })
+    }
+    return tableLines(columns, events)
   }
 
+  const formatDetails = (event: ConsumerRow): string[] => [
+    ...('isDeleted' in event ? [] : formatReason(event, outWidth)),
+    ...describeConsumers(event).flatMap((text) => wrapProse(printable(text), outWidth, '  ')),
+  ]
   const table = tableLines(columns, events)
   if (!fitsWidth(table, outWidth)) {
-    return events.flatMap((event) => [...formatParagraph(event, nowMs, outWidth), ...formatReason(event, outWidth)])
+    return events.flatMap((event) => [...formatParagraph(event, nowMs, outWidth), ...formatDetails(event)])
   }
 
   return table.flatMap((line, index) => {
     const event = events[index - 1]
-    return event === undefined ? [line] : [line, ...formatReason(event, outWidth)]
+    return event === undefined ? [line] : [line, ...formatDetails(event)]
   })
+}
+
+function describeConsumers({ consumers }: ConsumerRow): string[] {
+  return consumers.map((outcome) => `${outcome.name}: ${describeOutcome(outcome)}`)
+}
+
+/** Only the ID remains of an event that has been deleted from the outbox. */
+function allowDeleted(column: Column<EventStatus>): Column<ConsumerRow> {
+  const describeDeleted = (id: string): string => ({ ID: id, STATUS: 'deleted' })[column.title] ?? '-'
+  return { ...column, value: (event) => ('isDeleted' in event ? describeDeleted(event.id) : column.value(event)) }
 }
 
 function buildColumns(nowMs: number): Column<EventStatus>[] {
@@ -49,7 +69,11 @@ function buildColumns(nowMs: number): Column<EventStatus>[] {
   ]
 }
 
-function formatParagraph(event: EventStatus, nowMs: number, width: number | undefined): string[] {
+function formatParagraph(event: ConsumerRow, nowMs: number, width: number | undefined): string[] {
+  if ('isDeleted' in event) {
+    return [`${printable(event.id)}  deleted`]
+  }
+
   const status = `${statusLabel(event.status, event.brokerMessageId)} ${describeDestination(event.destination)}`
   const since = event.sinceMs === null ? 'never due' : formatRelativeTime(event.sinceMs, nowMs)
 

@@ -100,6 +100,13 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
+  actForConsumer: (schema, change) => ({
+    sql: `SELECT 1 AS done
+      FROM ${quotedSchema(schema)}.act_for_consumer(:action, :consumer, :ids, :filter, :actor, :reason, CAST(:request AS uuid))`,
+    parameters: { ...change },
+    repeatable: true,
+  }),
+
   // MATERIALIZED decompresses the payload once, not for each row.
   payloadRange: (schema, { id, offset, bytes, rowBytes }) => ({
     sql: `WITH slice AS MATERIALIZED (

@@ -42,7 +42,8 @@ export const buildEventReports = (
           NULL AS actor,
           NULL AS reason,
           NULL AS sent_to,
-          NULL AS selected_status
+          NULL AS selected_status,
+          NULL AS consumer
         FROM ${quotedSchema(schema)}.receipts r
         WHERE r.event_id = ${eventId(':id')}
         UNION ALL
@@ -58,7 +59,8 @@ export const buildEventReports = (
           a.actor,
           a.reason,
           ${jsonText('a.filter', 'to')},
-          ${jsonText('a.filter', 'status')}
+          ${jsonText('a.filter', 'status')},
+          ${jsonText('a.filter', 'consumer')}
         FROM ${auditedEvents(quotedSchema(schema))}
         WHERE ${auditCondition}
           AND t.event_id = ${eventId(':id')}

@@ -5,6 +5,7 @@ const TIME_COLUMNS = {
   queue: ['next_at', 'due_at', 'failed_at'],
   receipts: ['at'],
   inbox_events: ['handled_at'],
+  consumer_failures: ['first_at', 'last_at'],
 }
 const JSON_COLUMNS = { meta: 'expected_consumers', event_scan: 'consumer_positions' }
 

@@ -1,0 +1,145 @@
+// Reads the state of a list of events at each consumer.
+import type { SqlExecutor, SqlRow } from '../../core/ports/index.js'
+import { boolean, integer, text, textOrNull } from '../shared/row.js'
+import type { KnownConsumer } from './known-consumers.js'
+import { buildPlainOutcome, type ConsumerFacts, type ConsumerOutcome, resolveOutcome } from './outcome.js'
+import { buildIsUnhandledSql } from './outcome-sql.js'
+import { createQuery } from './query.js'
+
+const IDS_PER_STATEMENT = 1000
+
+/** One event at the consumers that have recorded it, have failed on it or should handle it. */
+export interface EventOutcomes {
+  readonly outcomes: readonly ConsumerOutcome[]
+  /** The inbox entries and failures behind the outcomes, by consumer. */
+  readonly facts: ReadonlyMap<string, ConsumerFacts>
+  /** Where the event is or was queued. Empty if the event has been deleted. */
+  readonly destinations: readonly string[]
+}
+
+/** Returns an entry for each ID. */
+export async function readOutcomes(
+  executor: SqlExecutor,
+  schema: string,
+  consumers: readonly KnownConsumer[],
+  ids: readonly string[],
+): Promise<ReadonlyMap<string, EventOutcomes>> {
+  const uniqueIds = [...new Set(ids)]
+  const results = new Map<string, EventOutcomes>()
+  for (let start = 0; start < uniqueIds.length && consumers.length > 0; start += IDS_PER_STATEMENT) {
+    const page = await readPage(executor, schema, consumers, uniqueIds.slice(start, start + IDS_PER_STATEMENT))
+    page.forEach((result, id) => results.set(id, result))
+  }
+  return results
+}
+
+async function readPage(
+  executor: SqlExecutor,
+  schema: string,
+  consumers: readonly KnownConsumer[],
+  ids: readonly string[],
+): Promise<ReadonlyMap<string, EventOutcomes>> {
+  const names = consumers.map(({ name }) => name)
+  const deliveryRows = await readDestinations(executor, schema, ids)
+  const eventTypes = new Set(deliveryRows.map((row) => textOrNull(row, 'event_type')))
+  const awaitingConsumers = consumers.filter(({ types }) => types.some(({ eventType }) => eventTypes.has(eventType)))
+
+  // Read the facts last so that an event that's handled in between isn't left without a state.
+  const unhandledSets = await Promise.all(
+    awaitingConsumers.map(
+      async (consumer) => [consumer.name, await findUnhandled(executor, schema, consumer, ids)] as const,
+    ),
+  )
+  const unhandledIds = new Map(unhandledSets)
+  const factsById = Map.groupBy(await readFacts(executor, schema, names, ids), (row) => text(row, 'id'))
+  const deliveriesById = Map.groupBy(deliveryRows, (row) => text(row, 'id'))
+
+  const resolveEvent = (id: string): EventOutcomes => {
+    const rowsByName = Map.groupBy(factsById.get(id) ?? [], (row) => text(row, 'consumer'))
+    const facts = new Map(rowsByName.entries().map(([name, rows]) => [name, toFacts(rows)]))
+
+    const outcomes = names.flatMap((name) => {
+      const consumerFacts = facts.get(name)
+      const outcome = consumerFacts && resolveOutcome(name, consumerFacts)
+      return outcome ?? (unhandledIds.get(name)?.has(id) === true ? buildPlainOutcome(name, 'unhandled') : [])
+    })
+    return { outcomes, facts, destinations: (deliveriesById.get(id) ?? []).map((row) => text(row, 'destination')) }
+  }
+  return new Map(ids.map((id) => [id, resolveEvent(id)]))
+}
+
+function toFacts(rows: readonly SqlRow[]): ConsumerFacts {
+  const { entries = [], failures = [] } = Object.groupBy(rows, (row) =>
+    row['error_code'] === null ? 'entries' : 'failures',
+  )
+  return {
+    entries: entries.map((row) => ({ replayId: text(row, 'replay_id'), handledAtUs: integer(row, 'at_us') })),
+    failures: failures.map((row) => ({
+      replayId: text(row, 'replay_id'),
+      attempts: integer(row, 'attempts'),
+      firstAtMs: integer(row, 'first_ms'),
+      lastAtMs: Math.floor(integer(row, 'at_us') / 1000),
+      gaveUp: boolean(row, 'gave_up'),
+      errorCode: text(row, 'error_code'),
+      location: textOrNull(row, 'location'),
+    })),
+  }
+}
+
+/** Reads the failures and the inbox in one snapshot so that a handled event can't look like a failing one. */
+async function readFacts(
+  executor: SqlExecutor,
+  schema: string,
+  names: readonly string[],
+  ids: readonly string[],
+): Promise<readonly SqlRow[]> {
+  const { outbox, dialect, bind, read } = await createQuery(executor, schema)
+  const idList = bind(JSON.stringify(ids))
+
+  // LIMIT forces one lookup per consumer and event, whereas a join could scan the whole inbox.
+  const sql = `SELECT
+      CONCAT(f.event_id, '') AS id, f.consumer, f.replay_id, ${dialect.toMicroseconds('f.last_at')} AS at_us,
+      f.attempts, f.gave_up, f.error_code, f.location, ${dialect.milliseconds('f.first_at', 'first_ms')}
+    FROM ${outbox}.consumer_failures f
+    WHERE ${dialect.isListed('f.event_id', idList)}
+    UNION ALL
+    SELECT e.item, c.item, i.replay_id, ${dialect.toMicroseconds('i.handled_at')}, NULL, NULL, NULL, NULL, NULL
+    FROM ${dialect.textList(bind(JSON.stringify(names)), 'c')}
+    CROSS JOIN ${dialect.textList(idList, 'e')}
+    CROSS JOIN LATERAL (
+      SELECT /*+ INDEX(r PRIMARY) */ r.replay_id, r.handled_at
+      FROM ${outbox}.inbox_events r
+      WHERE r.consumer = c.item AND r.event_id = e.item
+      ORDER BY r.replay_id
+      LIMIT 1000
+    ) i
+    ORDER BY 1, 2, 3, 7`
+  return read(sql, ['id', 'consumer', 'replay_id', 'error_code'])
+}
+
+async function readDestinations(
+  executor: SqlExecutor,
+  schema: string,
+  ids: readonly string[],
+): Promise<readonly SqlRow[]> {
+  const { outbox, dialect, bind, read } = await createQuery(executor, schema)
+  const isListed = dialect.isListed('s.event_id', bind(JSON.stringify(ids)))
+  const selectFrom = (table: string): string =>
+    `SELECT CONCAT(s.event_id, '') AS id, s.destination, s.event_type FROM ${outbox}.${table} s WHERE ${isListed}`
+
+  return read(`${selectFrom('receipts')} UNION ${selectFrom('queue')} ORDER BY 1, 2`, ['id', 'destination'])
+}
+
+async function findUnhandled(
+  executor: SqlExecutor,
+  schema: string,
+  consumer: KnownConsumer,
+  ids: readonly string[],
+): Promise<ReadonlySet<string>> {
+  const query = await createQuery(executor, schema)
+  const { outbox, dialect, bind, read } = query
+  const rows = await read(`SELECT DISTINCT CONCAT(s.event_id, '') AS id
+    FROM ${outbox}.receipts s
+    WHERE ${dialect.isListed('s.event_id', bind(JSON.stringify(ids)))} AND ${buildIsUnhandledSql(query, consumer)}`)
+  return new Set(rows.map((row) => text(row, 'id')))
+}
