@@ -2,6 +2,7 @@ import { SchemaError } from '../../core/model/errors.js'
 import type { OutboxMeta } from '../../core/ports/index.js'
 import { nullIfUnreadable, schemaVersion } from '../../store/shared/check-schema.js'
 import { resolveEngine } from '../../store/engine.js'
+import { inspectDerivedGrants } from '../../store/migrate/derived-grants.js'
 import type { Drift } from '../../store/migrate/drift-text.js'
 import type { DefinitionComparison } from '../../store/migrate/drift.js'
 import {
@@ -77,6 +78,7 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
     ...(change ? [`${change.reason}: ${change.sql}`] : []),
     ...(definitions.isComplete ? [] : [definitions.failure ?? UNREADABLE_DEFINITIONS]),
     ...(await findMissingInbox(context, definitions)),
+    ...(await findMissingGrants(context, definitions)),
     ...driftWarnings,
   ]
   return { ok: true, text: [`version ${meta.schemaVersion}`, ...warnings].join('. Warning: ') }
@@ -140,6 +142,24 @@ async function findMissingInbox(
   }
   return [
     `table inbox_events is missing, so the declared consumers (${names.join(', ')}) cannot record their events. To create it, run outbox migrate --inbox --schema ${schema}`,
+  ]
+}
+
+/** Returns warnings about consumers that can't record failures, and about other grants that the migration couldn't make. */
+async function findMissingGrants(
+  context: MigrationContext,
+  { installed, isComplete }: DefinitionComparison,
+): Promise<readonly string[]> {
+  const warnings = await inspectDerivedGrants(context)
+  // MySQL also hides privileges from operators, but they're already told to ask the user that installed the outbox.
+  if (warnings !== null || !isComplete || !installed.has('table inbox_events')) {
+    return warnings ?? []
+  }
+
+  return [
+    "this user cannot read other accounts' privileges, so its migration cannot let consumers record their failures. " +
+      `For each consumer's role that no DataApiUser manages, run: GRANT EXECUTE ON PROCEDURE \`${context.schema}\`.record_failure TO <role>. ` +
+      'To leave this to the migration, grant its user SELECT on mysql.db, mysql.tables_priv and mysql.procs_priv',
   ]
 }
 

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { MAX_NAME_BYTES, type ServiceLogin } from '../../core/model/database-user.js'
 import { resolveEngine } from '../../store/engine.js'
 import { explainMigrationError } from '../../store/meta/privilege-advice.js'
+import { applyDerivedGrants } from '../../store/migrate/derived-grants.js'
 import { migrateInbox } from '../../store/migrate/migrator.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 
@@ -28,11 +29,15 @@ export async function installServiceUser(
     ? await migrateInbox(database, context).catch((error: unknown) => explainMigrationError(error, context, 'inbox'))
     : undefined
   const warnings = await (await resolveEngine(database, context)).migration.makeServiceLogin(context, serviceUser)
-  return [
-    ...(inbox?.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`),
-    ...(inbox?.warnings ?? []),
-    ...warnings,
-  ]
+  if (inbox === undefined) {
+    return warnings
+  }
+
+  // Do this after the role's grants have committed. A concurrent migration of the outbox then either sees them or has
+  // already created record_failure.
+  const grantWarnings = await applyDerivedGrants(context)
+  const problems = (inbox.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`)
+  return [...new Set([...problems, ...(inbox.warnings ?? []), ...warnings, ...grantWarnings])]
 }
 
 /** Drops a database user but keeps its role, the role's privileges and all data. Returns warnings. */

@@ -5,7 +5,7 @@ import { raiseSchemaVersion } from './converge.js'
 import { describeFiles } from './installed-schema.js'
 import { isInstalledIn } from '../shared/manifest.js'
 import { orderFunctions } from '../schema/plan.js'
-import type { MigrationEngine, SchemaFile, ScriptStep } from '../schema/port.js'
+import type { SchemaFile, ScriptStep } from '../schema/port.js'
 import { plainStatement } from '../schema/statements.js'
 import { allFiles, readInboxMigrations, readManifest, readSchemaDefinition } from '../schema-files.js'
 
@@ -49,7 +49,7 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
   const applicableGrants = desiredSchema.grants.filter(({ ifExists }) => ifExists !== true || from !== undefined)
   const grants = [
     ...migration.grantStatements(schema, { ...desiredSchema, grants: applicableGrants }),
-    ...buildInboxGrants(migration, schema),
+    ...migration.derivedGrants(schema).script,
   ]
 
   const steps: readonly ScriptStep[] = [
@@ -81,15 +81,8 @@ export function inboxSql({ schema, engine = 'postgres', from }: ScriptOptions): 
     name: file.name,
     statements: migration.describe(file),
   }))
-  const grants = buildInboxGrants(migration, schema).map((sql) => ({
-    name: 'grants to operators',
-    statements: [plainStatement(sql)],
-  }))
-  return migration.script(schema, [...steps, ...grants], from === undefined ? 'install' : 'upgrade', [])
-}
-
-function buildInboxGrants({ inboxGrants }: MigrationEngine, schema: string): readonly string[] {
-  return inboxGrants === undefined ? [] : [inboxGrants(schema).apply]
+  const grants = { name: 'grants', statements: migration.derivedGrants(schema).script.map(plainStatement) }
+  return migration.script(schema, [...steps, grants], from === undefined ? 'install' : 'upgrade', [])
 }
 
 function listMigrationsAfter(

@@ -9,6 +9,7 @@ import { describe, readCatalog, readHiddenObjects, tables } from './catalog.js'
 import { addColumnChecksIfEmpty, COLLATION, offerColumnChecks } from './column-checks.js'
 import { dropIndex, restoreDefinition, restoreKey } from './definition-fixes.js'
 import { readDefinitions } from './definitions.js'
+import { derivedGrants } from './derived-grants.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'
 import { listOutboxes } from './placement.js'
@@ -57,6 +58,7 @@ export const migration: MigrationEngine = {
   restoreColumn,
   readPermissions,
   grantStatements,
+  derivedGrants,
   login,
   grantRole,
   readMemberships,

@@ -1,7 +1,8 @@
 import type { ServiceLogin } from '../../core/model/database-user.js'
-import { SchemaError } from '../../core/model/errors.js'
+import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { MigrationContext } from '../schema/port.js'
 import { integer, single, text } from '../shared/row.js'
+import { formatRecordPrivilege, selectRecordRoutine } from './derived-grants.js'
 import { quotedSchema } from './sql-name.js'
 import { grantDatabaseAccess, createAccount, buildPasswordClause, run, setPassword } from './users.js'
 
@@ -31,7 +32,28 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
     `GRANT ${privileges} ON ${quotedSchema(schema)}.inbox_events TO ${role}`,
     `${privileges}, GRANT OPTION`,
   )
-  return []
+  return grantRecording(context, role)
+}
+
+/** The outbox's migration can't do this if its user isn't allowed to read other accounts' privileges. */
+async function grantRecording(context: MigrationContext, role: string): Promise<readonly string[]> {
+  const { database, schema } = context
+  // Look first because a statement that names a missing routine is retried until the deadline.
+  const { rows } = await database.execute({ sql: selectRecordRoutine(schema), repeatable: true }, context)
+  if (rows.length === 0) {
+    return []
+  }
+
+  const sql = `GRANT ${formatRecordPrivilege(schema)} TO ${role}`
+  try {
+    await database.execute({ sql, repeatable: true }, context)
+    return []
+  } catch (error) {
+    if (error instanceof SqlError && error.kind === 'permanent') {
+      return [`${role} cannot record a consumer's failures. As the outbox's owner, run: ${sql}`]
+    }
+    throw error
+  }
 }
 
 /**

@@ -77,7 +77,7 @@ describe.each(Object.entries(installers))('installing an inbox using %s', (_, in
     expect(await listPrivileges(schema)).toEqual(buildReadGrants(getOperatorRole(schema)))
   })
 
-  test('requires a second run to grant operators read access if another user installs the outbox later', async () => {
+  test("requires a second run to grant operators and the outbox's owner access if another user installs the outbox later", async () => {
     const schema = emptySchema()
     await runAs(owner, `CREATE SCHEMA ${schema}; GRANT USAGE, CREATE ON SCHEMA ${schema} TO ${consumer}`)
     await query(`GRANT CREATE ON DATABASE ${api.database} TO ${consumer}`)
@@ -88,7 +88,10 @@ describe.each(Object.entries(installers))('installing an inbox using %s', (_, in
     expect(await readInbox(api.databaseAs(owner), schema, 'any')).toMatchObject({ access: 'denied' })
 
     await install.inbox(schema, consumer)
-    expect(await listPrivileges(schema)).toEqual(buildReadGrants('outbox_operator', getOperatorRole(schema)))
+    expect(await listPrivileges(schema)).toEqual([
+      ...buildReadGrants('outbox_operator', getOperatorRole(schema)),
+      ...['DELETE', 'INSERT', 'SELECT'].map((privilege) => `${owner} ${privilege} inbox_events`),
+    ])
   })
 })
 

@@ -6,7 +6,7 @@
 -- gaps. Inside one, it joins it. Starting another would commit whatever the caller had done.
 --
 -- Consumers call this procedure by name, so its statements must never change, and it can't call
--- another routine. It's granted to the accounts that can write to the inbox (see inbox-grants.ts).
+-- another routine. It's granted to the accounts that can write to the inbox (see derived-grants.ts).
 CREATE PROCEDURE outbox.record_failure(p_failure LONGTEXT)
 MODIFIES SQL DATA
 BEGIN

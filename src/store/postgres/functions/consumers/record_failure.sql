@@ -4,7 +4,7 @@
 --
 -- The call is safe to repeat. Consumers call this function from any release of the library, so its
 -- signature must never change. It's granted to the roles that can write to the inbox (see
--- inbox-grants.ts).
+-- derived-grants.ts).
 CREATE OR REPLACE FUNCTION record_failure(p_failure text)
 RETURNS integer
 LANGUAGE plpgsql
