@@ -4,6 +4,7 @@ import { type Setting, databaseSettings } from '../../config/settings.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
 import type { DatabaseOptions } from '../../db/open-database.js'
+import type { ConnectionFlags } from '../../operations/format/command-line.js'
 import type { Terminal } from '../output/terminal.js'
 import { integerBetween } from './option.js'
 
@@ -71,6 +72,19 @@ export function readConnection(options: ConnectionOptions, terminal: Terminal): 
   return url === undefined ? readDataApiConnection(options, terminal) : readDirectConnection(url, options, terminal)
 }
 
+/** Names a connection's database and its server. */
+export function describeDatabase({ databaseOptions, address, database }: Connection): string {
+  return databaseOptions.kind === 'direct' ? address : `database ${database} on ${address}`
+}
+
+/** Returns the flags with which another command can make the same connection, except for its password. */
+export function toConnectionFlags({ databaseOptions, address, database }: Connection): ConnectionFlags {
+  const { secretArn } = databaseOptions
+  return databaseOptions.kind === 'direct'
+    ? { url: removePassword(databaseOptions.url), secretArn }
+    : { resourceArn: address, secretArn, database }
+}
+
 interface DatabaseUrlSetting {
   readonly url: string
   /** The flag or variable that supplied the URL. */
@@ -85,11 +99,26 @@ export function readDatabaseUrl(
   { databaseUrl, clusterArn }: Pick<ConnectionOptions, 'databaseUrl' | 'clusterArn'>,
   terminal: Terminal,
 ): DatabaseUrlSetting | undefined {
-  if (databaseUrl !== undefined) {
-    return { url: databaseUrl, source: '--database-url' }
-  }
   const url = terminal.environment[URL_VARIABLE]
+  if (databaseUrl !== undefined) {
+    // The console prints commands without the password. They work wherever the variable names the same database.
+    return url && removePassword(url) === databaseUrl
+      ? { url, source: URL_VARIABLE }
+      : { url: databaseUrl, source: '--database-url' }
+  }
   return url && clusterArn === undefined ? { url, source: URL_VARIABLE } : undefined
+}
+
+/** Returns undefined for an invalid URL. */
+function removePassword(url: string): string | undefined {
+  try {
+    return parseDatabaseUrl(url).withoutPassword
+  } catch (error) {
+    if (error instanceof ConfigurationError) {
+      return undefined
+    }
+    throw error
+  }
 }
 
 /** Warns about URL parameters that have no effect. Invalid URLs are ignored here because each command reports them. */

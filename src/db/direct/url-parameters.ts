@@ -46,6 +46,11 @@ export class UrlParameters {
     return parameter?.value
   }
 
+  /** Returns the parameters that have been used, in the URL's order. */
+  used(): readonly UrlParameter[] {
+    return this.all.filter((parameter) => this.#used.has(parameter))
+  }
+
   /** Returns the labels of unused parameters, excluding exact duplicates of used ones. */
   unused(): readonly string[] {
     const used = [...this.#used]

@@ -20,6 +20,8 @@ export interface DatabaseUrl extends UrlSecurity {
   readonly options: string | undefined
   /** The URL without its password and parameters. */
   readonly redacted: string
+  /** The URL without its password, but with the other parameters that it needs to connect. */
+  readonly withoutPassword: string
   /** A warning about ignored parameters, if there are any. */
   readonly warning: string | undefined
 }
@@ -44,6 +46,9 @@ const INVALID_URL =
   'is not a valid URL (not shown because it may contain a password). Use the format ' +
   'postgres://user:password@host:5432/database?name=value or mysql://user:password@host:3306/database, with one host, ' +
   'and percent-encode special characters in the password and parameters (@ as %40, / as %2F, ? as %3F, # as %23, % as %25)'
+
+/** The parameters that replace a part of the URL before the query. */
+const AUTHORITY_PARAMETERS = ['host', 'socket', 'socketpath', 'unixsocket', 'port', 'dbname', 'user', 'password']
 
 const DEFAULT_PORTS = { postgres: 5432, mysql: 3306 }
 
@@ -102,6 +107,12 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
   }
   const options = engine === 'postgres' ? parameters.take('options') : undefined
 
+  const redacted = `${engine}://${authority}:${port}/${encodeURIComponent(database)}`
+  const query = parameters
+    .used()
+    .filter(({ key }) => !AUTHORITY_PARAMETERS.includes(key))
+    .map(({ key, value }) => `${key}=${encodeURIComponent(value)}`)
+
   return {
     engine,
     host,
@@ -113,7 +124,8 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
     ...security,
     // Libraries that use form encoding write spaces as "+".
     options: options?.startsWith('-c+') === true ? options.replaceAll('+', ' ') : options,
-    redacted: `${engine}://${authority}:${port}/${encodeURIComponent(database)}`,
+    redacted,
+    withoutPassword: query.length === 0 ? redacted : `${redacted}?${query.join('&')}`,
     warning: describeIgnored(parameters.unused(), setting, security),
   }
 }

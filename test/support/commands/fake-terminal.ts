@@ -4,7 +4,9 @@ import type { Terminal } from '../../../src/cli/output/terminal.js'
 /** A terminal that captures a command's output. */
 export interface FakeTerminal extends Terminal {
   readonly outText: () => string
+  /** Omits the line that names the outbox, which every action prints. */
   readonly errText: () => string
+  readonly fullErrText: () => string
 }
 
 export function fakeTerminal(
@@ -23,7 +25,8 @@ export function fakeTerminal(
     watched: options.watched ?? false,
     stopSignal: () => options.stop ?? new AbortController().signal,
     outText: () => out,
-    errText: () => err,
+    errText: () => err.replace(/^outbox: using schema .*\n/m, ''),
+    fullErrText: () => err,
   }
 }
 
