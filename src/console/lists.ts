@@ -75,9 +75,9 @@ export async function listKeyEvents(
 export async function listAuditedEvents(
   database: SqlDatabase,
   schema: string,
-  { auditId, offset, limit }: Calls['auditedEvents']['request'],
+  { auditIds, offset, limit }: Calls['auditedEvents']['request'],
 ): Promise<Calls['auditedEvents']['answer']> {
-  const ids = await readAuditedEventIds(database, schema, { auditId, offset, limit: limit + 1 })
+  const ids = await readAuditedEventIds(database, schema, { auditIds, offset, limit: limit + 1 })
   const search = { ids: ids.slice(0, limit), order: 'oldest', limit: MAX_LISTED_ROWS } as const
   return { events: await listEvents(database, schema, search), more: ids.length > limit }
 }

@@ -4,7 +4,12 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { readActor } from './actor.js'
 import { formatExamples, type CommandContext, withDatabase } from './command.js'
 import { createRingRelay } from './ring-relay.js'
-import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
+import {
+  addConnectionOptions,
+  readConnection,
+  toConnectionFlags,
+  type ConnectionOptions,
+} from '../options/connection.js'
 import { integerBetween } from '../options/option.js'
 import { formatProse } from '../output/terminal.js'
 
@@ -52,7 +57,7 @@ export function createConsoleCommand({ terminal }: CommandContext): Command {
         const mayWrite = options.write === true
         const afterChange = createRingRelay(connection, terminal)
         const server = await startConsole(
-          { database, databaseName, schema, actor, mayWrite, afterChange },
+          { database, databaseName, schema, connection: toConnectionFlags(connection), actor, mayWrite, afterChange },
           options.port,
         )
 

@@ -26,11 +26,11 @@ function App() {
   const isOverview = address.page === ''
   // Poll frequently only on the overview. Other pages just use the outbox and destination names, which rarely change.
   const now = useQuery('now', request, isOverview ? 10 : null)
-  const { answer = null, error } = now
+  const { answer = null, staleness } = now
 
   useEffect(() => {
     const outboxTitle = answer === null ? 'Outbox' : `Outbox ${answer.installation ?? answer.database}`
-    document.title = isOverview ? `${buildHeadline(answer, error).text} · ${outboxTitle}` : outboxTitle
+    document.title = isOverview ? `${buildHeadline(answer, staleness).text} · ${outboxTitle}` : outboxTitle
   })
 
   const plan = (intent: ActionIntent, shown: Shown = {}) => setPlanned({ intent, shown })
@@ -76,8 +76,8 @@ function renderPage({ page, query }: Address, now: QueryResult<'now'>) {
   if (page === 'acts') {
     return <AuditLogPage query={query} />
   }
-  if (/^acts\/\d+$/.test(page)) {
-    return <AuditedEventsPage auditId={Number(page.slice('acts/'.length))} query={query} />
+  if (/^acts\/\d+(,\d+)*$/.test(page)) {
+    return <AuditedEventsPage auditIds={page.slice('acts/'.length).split(',').map(Number)} query={query} />
   }
   if (page.startsWith('event/')) {
     return <EventPage key={page} id={page.slice('event/'.length)} />

@@ -7,18 +7,19 @@ import { useQuery } from './shared/use-query.js'
 const PAGE_SIZE = 100
 
 interface Props {
-  readonly auditId: number
+  /** The entries of the action's batches. */
+  readonly auditIds: readonly number[]
   readonly query: URLSearchParams
 }
 
 /** Shows the current state of the events changed by an audited action. */
-export function AuditedEventsPage({ auditId, query }: Props): JSX.Element {
+export function AuditedEventsPage({ auditIds, query }: Props): JSX.Element {
   const offset = Number(query.get('page')) || 0
-  const { answer, error } = useQuery('auditedEvents', { auditId, offset, limit: PAGE_SIZE }, 30)
+  const { answer, error } = useQuery('auditedEvents', { auditIds, offset, limit: PAGE_SIZE }, 30)
   return (
     <>
       <div class="title">
-        <h1>Events changed by action {auditId}</h1>
+        <h1>Events changed by action {Math.min(...auditIds)}</h1>
         <span>Current status at all destinations</span>
       </div>
       <ErrorBanner error={error} isStale={answer !== undefined} />

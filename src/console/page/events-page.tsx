@@ -1,14 +1,14 @@
 import type { JSX } from 'preact'
 import type { ListCursor } from '../../store/list/browse.js'
-import type { Calls } from '../contract.js'
+import type { Calls, View } from '../contract.js'
 import { ActionButtons } from './action/buttons.js'
 import { EventRows } from './event-rows.js'
 import { Filters } from './filters.js'
 import { Groups } from './groups.js'
-import { findFilterError, readStatusTab, readView } from './shared/address.js'
+import { buildAddressWith, findFilterError, readStatusTab, readView } from './shared/address.js'
 import { Loading, ErrorBanner } from './shared/components.js'
 import { formatCountWithNoun, formatGroupedNumber } from './shared/format.js'
-import { Pager } from './shared/pager.js'
+import { Pager, readSkippedRows } from './shared/pager.js'
 import { useQuery } from './shared/use-query.js'
 
 const PAGE_SIZE = 100
@@ -59,11 +59,12 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
       <ErrorBanner error={page.error} isStale={page.answer !== undefined} />
       {page.answer === undefined && page.error === null && <Loading />}
       {page.answer?.events.length === 0 && <p class="none">{describeEmptyPage(query, next !== null)}</p>}
+      {page.answer?.events.length === 0 && isWholeList && tab !== 'any' && <MatchesInOtherTabs view={view} />}
       {page.answer && page.answer.events.length > 0 && (
         <section>
           <h2>
             {cursor === undefined ? `${isQueued ? 'Oldest' : 'Newest'} events` : 'More events'}{' '}
-            <small>{describeSize(page.answer.events.length, isWholeList ? undefined : total)}</small>
+            <small>{describeRows(page.answer.events.length, isWholeList ? null : readSkippedRows(query), total)}</small>
           </h2>
           {tab === 'delivered' && hasReplayedEvents(page.answer) && (
             <p>Some of these events were replayed after the matching delivery. Each row shows the latest state.</p>
@@ -71,8 +72,30 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
           <EventRows rows={page.answer.events} />
         </section>
       )}
-      <Pager query={query} next={next ? JSON.stringify(next) : null} />
+      <Pager query={query} next={next ? JSON.stringify(next) : null} rows={page.answer?.events.length} />
     </>
+  )
+}
+
+/** Points to the events that match every filter except for the tab. */
+function MatchesInOtherTabs({ view: { filter, times = {} } }: { readonly view: View }): JSX.Element | null {
+  const anyStatus = { ...filter, status: undefined }
+  const hasFilter = [...Object.values(anyStatus), ...Object.values(times)].some((value) => value !== undefined)
+  const { answer } = useQuery(
+    'events',
+    hasFilter ? { filter: anyStatus, times, order: 'newest', limit: 1 } : null,
+    null,
+  )
+
+  const [match] = answer?.events ?? []
+  if (match === undefined) {
+    return null
+  }
+  return (
+    <p>
+      Other tabs have matches, including a {match.status} event.{' '}
+      <a href={buildAddressWith({ status: 'any' })}>View all matching events</a>
+    </p>
   )
 }
 
@@ -95,10 +118,15 @@ function describeEmptyPage(query: URLSearchParams, hasNextPage: boolean): string
   return query.size === 0 ? 'No matching events. Nothing is pending or failed.' : 'No matching events.'
 }
 
-const describeSize = (rows: number, total: number | undefined): string =>
-  total === undefined
-    ? formatCountWithNoun(rows, 'row')
-    : `${formatGroupedNumber(rows)} of ${formatGroupedNumber(total)}`
+/** @param skipped - the number of rows on earlier pages, or null if there is only one page */
+function describeRows(rows: number, skipped: number | null, total: number | undefined): string {
+  if (skipped === null) {
+    return formatCountWithNoun(rows, 'row')
+  }
+
+  const range = `rows ${formatGroupedNumber(skipped + 1)} to ${formatGroupedNumber(skipped + rows)}`
+  return total === undefined ? range : `${range} of ${formatGroupedNumber(total)}`
+}
 
 function hasReplayedEvents({ events, filter: { untilMs = Infinity } }: Calls['events']['answer']): boolean {
   return events.some(({ status, sinceMs }) => status !== 'delivered' || (sinceMs ?? 0) > untilMs)

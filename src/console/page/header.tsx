@@ -1,11 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { parseUuid } from '../../operations/input/uuid.js'
 import { shellQuote } from '../../platform/escape.js'
-import { eventAddress, eventsAddress } from './shared/address.js'
+import { buildShareableAddress, eventAddress, eventsAddress } from './shared/address.js'
 import { getErrorMessage, call } from './shared/call.js'
 import { Copy } from './shared/components.js'
 import { formatShortAge } from './shared/format.js'
-import { useOutbox, useSchemaFlag } from './shared/outbox.js'
+import { useOutbox, useConnectionFlags } from './shared/outbox.js'
 import { refreshAll, usePollingState } from './shared/polling.js'
 
 const pages = [
@@ -17,7 +17,9 @@ const pages = [
 
 export function Header({ page }: { readonly page: string }) {
   const { now } = useOutbox()
-  const schemaFlag = useSchemaFlag()
+  const connectionFlags = useConnectionFlags()
+  const buildCommand = () =>
+    `outbox console --open ${shellQuote(buildShareableAddress(Date.now() + (now?.aheadMs ?? 0)))}${connectionFlags}`
   const current = /^(event|key)/.test(page) ? 'events' : page.split('/')[0]
   return (
     <header>
@@ -42,7 +44,7 @@ export function Header({ page }: { readonly page: string }) {
       </nav>
       <Search />
       <Refreshed />
-      <Copy text={`outbox console --open ${shellQuote(location.hash || '#/')}${schemaFlag}`}>Copy command</Copy>
+      <Copy text={buildCommand}>Copy command</Copy>
     </header>
   )
 }
@@ -142,8 +144,6 @@ function Refreshed() {
 async function findSearchTarget(text: string): Promise<string | null> {
   const hasEvents = async (filter: { readonly aggregateId: string } | { readonly orderingKey: string }) =>
     (await call('events', { filter, order: 'newest', limit: 1 })).answer.events.length > 0
-  const newestAggregateId =
-    (await call('events', { filter: {}, order: 'newest', limit: 1 })).answer.events[0]?.aggregateId ?? null
 
   const { answer: id } = await call('findEvent', { text })
   if (id !== null) {
@@ -155,10 +155,6 @@ async function findSearchTarget(text: string): Promise<string | null> {
   // Aggregate IDs and ordering keys are often UUIDs too, and services usually write those in lowercase.
   if (uuid !== null && uuid !== text) {
     filters.push({ aggregateId: uuid }, { orderingKey: uuid })
-  }
-  // A bare number such as 4711 may stand for order-4711. An exact match takes precedence.
-  if (/^\d+$/.test(text) && newestAggregateId !== null && /\D\d+$/.test(newestAggregateId)) {
-    filters.push({ aggregateId: newestAggregateId.replace(/\d+$/, text) })
   }
 
   const matches = await Promise.all(filters.map(hasEvents))

@@ -2,7 +2,7 @@ import { areCountsLimited } from '../../core/model/backlog.js'
 import { atLeast } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { formatCountWithNoun, formatShortAge } from './shared/format.js'
-import { STILL_WAITING } from './shared/use-query.js'
+import type { Staleness } from './shared/use-query.js'
 
 export interface Headline {
   readonly tone: 'bad' | 'warn' | 'good' | 'unknown'
@@ -10,12 +10,12 @@ export interface Headline {
   readonly more: string
 }
 
-/** Summarizes the health of the outbox in one sentence. It reports health only if the checks have run. */
-export function buildHeadline(now: Overview | null, error: string | null): Headline {
-  if (error === STILL_WAITING) {
+/** Summarizes the health of the outbox in one sentence. It reports health only if the checks are current. */
+export function buildHeadline(now: Overview | null, staleness: Staleness | null): Headline {
+  if (staleness === 'waiting') {
     return { tone: 'unknown', text: 'Waiting for the database', more: '' }
   }
-  if (error !== null) {
+  if (staleness === 'failed') {
     return { tone: 'unknown', text: 'The outbox could not be read', more: '' }
   }
   if (now === null) {
@@ -34,6 +34,9 @@ export function buildHeadline(now: Overview | null, error: string | null): Headl
       text: manualCount === 1 ? '1 problem requires action' : `${manualCount} problems require action`,
       more: transientCount === 0 ? heartbeat : `${transientNote}. ${heartbeat}`,
     }
+  }
+  if (staleness === 'paused') {
+    return { tone: 'unknown', text: 'This overview is out of date', more: '' }
   }
   if (transientCount > 0) {
     return { tone: 'warn', text: 'No action required', more: `${transientNote}. ${heartbeat}` }

@@ -8,8 +8,8 @@ import { Problem } from './problem.js'
 import type { QueryResult } from './shared/use-query.js'
 import { capitalizeFirst, formatGroupedNumber } from './shared/format.js'
 
-export function OverviewPage({ answer = null, error }: QueryResult<'now'>) {
-  const { tone, text, more } = buildHeadline(answer, error)
+export function OverviewPage({ answer = null, error, staleness }: QueryResult<'now'>) {
+  const { tone, text, more } = buildHeadline(answer, staleness)
   return (
     <>
       <div class={`headline ${tone}`}>

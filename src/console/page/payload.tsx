@@ -1,13 +1,14 @@
-import type { JSX } from 'preact'
+import type { ComponentChildren, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { HeaderChange } from '../../destinations/shared/cloud-event-headers.js'
 import { describeHeaderChange } from '../../operations/format/header-text.js'
+import { printableJson } from '../../platform/escape.js'
 import { indentJson } from '../../platform/indent-json.js'
 import type { WrittenEvent } from '../../store/list/event-history.js'
 import { call, getErrorMessage } from './shared/call.js'
 import { CommandLine, ErrorBanner } from './shared/components.js'
 import { formatGroupedNumber } from './shared/format.js'
-import { useSchemaFlag } from './shared/outbox.js'
+import { useConnectionFlags } from './shared/outbox.js'
 
 const maxBytes = 256 * 1024
 
@@ -16,12 +17,22 @@ interface Props {
   readonly headerChanges: readonly HeaderChange[]
 }
 
+/** Keeps right-to-left text in a JSON string from reordering what follows it, such as the sign of a number. */
+function isolateStrings(json: string): ComponentChildren {
+  if (/^[\s -~]*$/.test(json)) {
+    return json
+  }
+  return printableJson(json)
+    .split(/("(?:[^"\\\n]|\\.)*")/)
+    .map((part, index) => (index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>))
+}
+
 /** Shows the payload on request. It may hold personal data, so each access is recorded in the audit log. */
 export function Payload({ event: { id, headers, payloadBytes }, headerChanges }: Props): JSX.Element {
   const [payload, setPayload] = useState<string | null>(null)
   const [error, setError] = useState<string | null>(null)
   const [isBusy, setBusy] = useState(false)
-  const schemaFlag = useSchemaFlag()
+  const connectionFlags = useConnectionFlags()
 
   const open = async () => {
     setBusy(true)
@@ -53,14 +64,14 @@ export function Payload({ event: { id, headers, payloadBytes }, headerChanges }:
                 Showing the first {formatGroupedNumber(maxBytes)} of {formatGroupedNumber(payloadBytes)} bytes. To save
                 the full payload, run:
               </p>
-              <CommandLine command={`outbox show ${id} --payload${schemaFlag} > event.txt`} />
+              <CommandLine command={`outbox show ${id} --payload${connectionFlags} > event.txt`} />
             </>
           )}
           {headers !== null && (
             <>
               <h3>Headers</h3>
               <pre tabIndex={0} aria-label="Headers">
-                {indentJson(headers)}
+                {isolateStrings(indentJson(headers))}
               </pre>
               {headerChanges.map((change) => (
                 <p key={change.name}>{describeHeaderChange(change)}.</p>
@@ -69,7 +80,7 @@ export function Payload({ event: { id, headers, payloadBytes }, headerChanges }:
             </>
           )}
           <pre tabIndex={0} aria-label="Payload">
-            {payload}
+            {isolateStrings(payload)}
           </pre>
         </>
       )}

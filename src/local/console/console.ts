@@ -1,4 +1,5 @@
 import type { ConsoleContext } from '../../console/handlers.js'
+import { parseDatabaseUrl } from '../../db/direct/url.js'
 import { toDatabaseOptions } from '../shared/database-options.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 import type { LocalStackDescription } from '../setup/contract.js'
@@ -38,12 +39,16 @@ async function loadConsole(
   const { serveConsole } = await import('../../console/router.js')
   const { openDatabase } = await import('../../db/open-database.js')
 
-  const { database: databaseName, schema } = stack
+  const { database: databaseName, schema, resourceArn, secretArn } = stack
+  // Prefer the URL because every local stack has the same ARNs. On MySQL, it would need a password.
+  const { password, withoutPassword } = parseDatabaseUrl(stack.databaseUrl)
+  const connection =
+    password() === undefined ? { url: withoutPassword } : { resourceArn, secretArn, database: databaseName }
   const database = openDatabase(toDatabaseOptions(stack))
 
   // Use the same identity that the local STS reports for CLI commands.
   const actor = 'arn:aws:iam::000000000000:user/local'
-  const outbox: ConsoleContext = { database, databaseName, schema, actor, mayWrite: true, afterChange }
+  const outbox: ConsoleContext = { database, databaseName, schema, connection, actor, mayWrite: true, afterChange }
 
   return {
     handle: (request) =>

@@ -53,7 +53,9 @@ export async function searchAuditLog(
   // Operators know both `redrive` and a `send` of pending events as "retry", so let a search for that word find them.
   const isRetry = `a.action = 'redrive' OR a.action = 'send' AND ${dialect.jsonText('a.filter', 'status')} = 'pending'`
   const searchedText = `CONCAT_WS(' ', a.actor, a.action, a.reason, ${dialect.asText('a.filter')}, CASE WHEN ${isRetry} THEN 'retry' END)`
-  const searchCondition = search === undefined ? 'true' : `POSITION(:search IN LOWER(${searchedText})) > 0`
+  // With the C locale, the database changes the case of ASCII letters only, so also search for the text in that form.
+  const contains = (parameter: string): string => `POSITION(:${parameter} IN LOWER(${searchedText})) > 0`
+  const searchCondition = search === undefined ? 'true' : `(${contains('search')} OR ${contains('ascii_search')})`
   const select = `SELECT
       a.id,
       ${dialect.milliseconds('a.at', 'at_ms')},
@@ -64,7 +66,10 @@ export async function searchAuditLog(
       a.events
     FROM ${quoted(schema)}.audit a
     WHERE ${searchCondition}`
-  const parameters: Record<string, SqlParameter> = search === undefined ? {} : { search: search.toLowerCase() }
+  const parameters: Record<string, SqlParameter> =
+    search === undefined
+      ? {}
+      : { search: search.toLowerCase(), ascii_search: search.replace(/[A-Z]/g, (letter) => letter.toLowerCase()) }
 
   const pageEntries = options?.pageRows ?? PAGE_ENTRIES
   const newestIdStatement = { sql: `SELECT MAX(id) AS id FROM ${quoted(schema)}.audit`, repeatable: true }
@@ -100,21 +105,25 @@ export async function searchAuditLog(
 }
 
 /**
- * Lists the events changed by an audit entry. Rerunning its filter wouldn't work because the events no longer match it.
+ * Lists the events changed by audit entries. Rerunning their filter wouldn't work because the events no longer match it.
  */
 export async function readAuditedEventIds(
   executor: SqlExecutor,
   schema: string,
-  { auditId, offset = 0, limit }: { readonly auditId: number; readonly offset?: number; readonly limit: number },
+  {
+    auditIds,
+    offset = 0,
+    limit,
+  }: { readonly auditIds: readonly number[]; readonly offset?: number; readonly limit: number },
 ): Promise<readonly string[]> {
   const { quoted, dialect } = await resolveEngine(executor)
   const sql = `SELECT DISTINCT CONCAT(t.event_id, '') AS id
     FROM ${dialect.auditedEvents(quoted(schema))}
-    WHERE a.id = :audit_id
+    WHERE a.id IN (${auditIds.join(', ')})
     ORDER BY 1
     LIMIT ${limit} OFFSET ${offset}`
 
-  const { rows } = await executor.execute({ sql, parameters: { audit_id: auditId }, repeatable: true })
+  const { rows } = await executor.execute({ sql, repeatable: true })
   return rows.map((row) => text(row, 'id'))
 }
 

@@ -223,7 +223,7 @@ test('MySQL can prepare the queries that only outbox console uses', async () => 
     events: { filter: {}, order: 'newest', limit: 10 },
     findEvent: { text: id },
     acts: { search: 'test', limit: 10 },
-    auditedEvents: { auditId: 1, offset: 0, limit: 10 },
+    auditedEvents: { auditIds: [1], offset: 0, limit: 10 },
     outcome: { requests: [id] },
   }
   await usingDatabase({ kind: 'data-api', ...target }, async (opened) => {

@@ -136,7 +136,7 @@ test('reading a payload is recorded in the audit log once per request ID', async
 
 test('the audit log can be searched by actor, action, reason or filter and lists the newest entry first', async () => {
   await write('E', null, 3)
-  await act('acknowledge', { eventType: 'E' }, { actor: 'Ann', reason: 'known', maxRows: 2 })
+  await act('acknowledge', { eventType: 'E' }, { actor: 'Ann', reason: 'known Änderung', maxRows: 2 })
   await act('discard', { destination: 'a' }, { actor: 'Ben', reason: 'Sent by hand' })
   const searchActions = (search: Partial<AuditSearch>) => searchAuditLog(executor, 'outbox', { limit: 10, ...search })
   const [newest, oldest] = await searchActions({})
@@ -149,7 +149,7 @@ test('the audit log can be searched by actor, action, reason or filter and lists
     events: 3,
   })
   expect(Math.abs(Date.now() - newest!.atMs)).toBeLessThan(60_000)
-  for (const search of ['ann', 'ACKNOW', 'known', 'eventtype']) {
+  for (const search of ['ann', 'ACKNOW', 'known', 'Änderung', 'eventtype']) {
     expect(await searchActions({ search })).toEqual([oldest])
   }
   expect(await searchActions({ search: '%' })).toEqual([])

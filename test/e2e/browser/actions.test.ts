@@ -267,7 +267,7 @@ test('untrusted event text is escaped on the page and in copied commands', async
   await card.getByRole('button').click()
   await page.getByRole('combobox').selectOption('bus')
   const command = await copyWith(page.getByRole('dialog'), 'Copy')
-  expect(command.replace(/(?<=--until )\S+/, 'TIME')).toBe(
+  expect(command.replace(/(?<=--until )\S+/, 'TIME').split(' --database-url')[0]).toBe(
     String.raw`outbox reroute --type 'x'\'' outbox discard --all --reason "$(touch M)" y'$'\xe2\x80\xae'''$'\x0a''' ` +
       '--destination "" --until TIME --to bus --reason "..."',
   )
@@ -383,7 +383,10 @@ test('the CLI command in the Replay dialog finishes a stopped replay without dup
   expect(await tab.getByRole('dialog').innerText()).toContain(command)
   await waitForDrain()
 
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: incident.stack.description.databaseUrl } })
+  // The command names its outbox, so the environment doesn't matter.
+  const terminal = fakeTerminal({
+    environment: { OUTBOX_DATABASE_URL: `${incident.stack.description.databaseUrl}_other` },
+  })
   expect(await runCli(splitCommandWords(command).slice(1), terminal)).toBe(0)
   await waitForDrain()
 

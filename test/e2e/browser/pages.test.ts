@@ -54,8 +54,11 @@ describe("the console's pages", () => {
     await group.getByRole('link', { name: '3', exact: true }).click()
     await expectVisible(page, 'All 3 events:')
 
+    const { databaseUrl } = incident.stack.description
     expect(page.url()).toContain('#/events?status=pending&type=VoucherIssued&destination=')
-    expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '${new URL(page.url()).hash}'`)
+    expect(await copyWith(page, 'Copy command')).toBe(
+      `outbox console --open '${new URL(page.url()).hash}' --database-url ${databaseUrl} --schema outbox`,
+    )
   })
 
   test('the event page shows the history and records each payload view in the audit log', async () => {
@@ -303,7 +306,9 @@ describe("the console's refresh", () => {
 
     await page.goto(consoleUrl)
     await expectVisible(page, /^at least 2.000.000$/)
-    expect([await countCallsAfter(60_000, false), await countCallsAfter(300_000, true)]).toEqual([1, 1])
+    expect(await countCallsAfter(60_000, false)).toBe(1)
+    await expectVisible(page, 'The last refresh was slow. Auto-refresh is paused until')
+    expect(await countCallsAfter(300_000, true)).toBe(1)
 
     await countCallsAfter(10_000, false)
     await expect.poll(() => calls).toBeGreaterThan(1)
@@ -419,7 +424,7 @@ describe("the console's accessibility", () => {
 
         const drawer = page.getByRole('dialog')
         await drawer.getByText('This console is read-only.').waitFor()
-        await drawer.getByText(/^outbox retry --status failed --until \S+ --reason "\.\.\."$/).waitFor()
+        await drawer.getByText(/^outbox retry --status failed --until \S+ --reason "\.\.\." --schema outbox$/).waitFor()
         expect(await drawer.getByRole('button').allInnerTexts()).toEqual(['Close', 'Copy'])
         expect(
           await page.evaluate("fetch('api/pause', { method: 'POST', body: '{}' }).then(({ status }) => status)"),

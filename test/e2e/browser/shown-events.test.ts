@@ -396,9 +396,12 @@ describe("a key's page", () => {
 })
 
 describe('the overview', () => {
+  const recordRelayRun = () =>
+    rig.query(`INSERT INTO outbox.passes (id, kind, version, started_at, ended_at, totals)
+      VALUES (gen_random_uuid(), 'relay', '1.0.0', now(), now(), '{}')`)
+
   test('says that a resumed destination is catching up, without demanding an action', async () => {
-    await rig.query(`INSERT INTO outbox.passes (id, kind, version, started_at, ended_at, totals)
-      VALUES ('1', 'relay', '1.0.0', now(), now(), '{}')`)
+    await recordRelayRun()
     await changePause('pause', 'a')
     await rig.write('OrderPlaced', null, 20)
     await rig.query("UPDATE outbox.queue SET due_at = now() - interval '2 minutes'")
@@ -432,6 +435,43 @@ describe('the overview', () => {
 
     failure.open()
     await expectVisible(/connection refused.* Auto-refresh is paused until .* UTC/i)
+  })
+
+  test('stops showing a green headline when a slow response pauses auto-refresh', async () => {
+    await recordRelayRun()
+    await page.clock.install()
+    await open('#/')
+    await page.getByRole('heading', { name: 'No backlog in the outbox' }).waitFor()
+    await page.route('**/api/now', (route) => page.clock.runFor(7000).then(() => route.continue()), { times: 1 })
+    await Promise.all([page.waitForResponse('**/api/now'), click('Refresh')])
+    await page.getByRole('heading', { name: /No backlog|out of date/ }).waitFor()
+
+    await page.clock.runFor(10_000)
+
+    await page.getByRole('heading', { name: 'This overview is out of date' }).waitFor()
+    await expectVisible(/The last refresh was slow. Auto-refresh is paused until .* UTC/)
+  })
+
+  test('keeps the error and the steps of a destination that is paused by keyboard, and returns the focus', async () => {
+    const missing = {
+      kind: 'retry',
+      charge: false,
+      delayMs: 0,
+      errorCode: 'ResourceNotFoundException',
+      error: 'no bus',
+    } as const
+    await writeSettled(2, missing)
+    await open('#/')
+    await page.getByRole('button', { name: 'Pause a' }).press('Enter')
+
+    await confirm()
+
+    expect(await findCard('"a" is paused after ResourceNotFoundException').innerText()).toMatch(
+      /no bus[^]*replay the events[^]*create[^]*Subscribe its consumers before you resume it/,
+    )
+    await expect.poll(() => page.evaluate('document.activeElement.ariaLabel')).toBe('Resume a')
+    await page.keyboard.press('Enter')
+    await page.getByRole('dialog').getByText('Subscribe its consumers').waitFor()
   })
 
   test("fits a long destination name into a phone's Resume button", async () => {
@@ -470,6 +510,46 @@ describe('a list', () => {
     await goToNextPage()
     await expect.poll(readRowIds).toEqual(ids.slice(200))
     expect(await page.getByRole('link', { name: 'Next page' }).count()).toBe(0)
+    await expectVisible('rows 201 to 230 of 230')
+
+    await page.getByRole('link', { name: 'Previous page' }).click()
+    await expect.poll(readRowIds).toEqual(ids.slice(100, 200))
+  })
+
+  test('that is empty points to the matches in another tab', async () => {
+    const ids = await writeSettled(1, delivered, 'order-42')
+    await open('#/events?key=order-42')
+
+    await page.getByRole('link', { name: 'View all matching events' }).click()
+
+    await expect.poll(readRowIds).toEqual(ids)
+  })
+
+  test('accepts multiple types, and its copied command has a fixed period', async () => {
+    const ids = [...(await rig.write('OrderPaid')), ...(await rig.write('OrderShipped'))]
+    await rig.write('OrderPlaced')
+    await open('#/events?written-from=15m')
+
+    await page.getByLabel('Type', { exact: true }).fill('OrderPaid, OrderShipped')
+    await page.keyboard.press('Tab')
+
+    await expect.poll(readRowIds).toEqual(ids)
+    expect(await copyWith(page, 'Copy command')).toMatch(/written-from=20\d\d-[^&]*Z&type=OrderPaid&type=OrderShipped/)
+  })
+
+  test("of actions shows an action's batches as one entry that links to all of its events", async () => {
+    const ids = await rig.write('OrderPlaced', null, 3)
+    const filter = { writtenUntilMs: Date.now() + 1000 }
+    await rig.act('discard', filter, { maxRows: 2 })
+    await rig.act('discard', filter, { maxRows: 2 })
+
+    await open('#/acts')
+    await page
+      .getByRole('row', { name: /Discard 3 2 batches/ })
+      .getByRole('link')
+      .click()
+
+    await expect.poll(readRowIds).toEqual(ids)
   })
 
   test("pages through the audit log and an entry's events", async () => {
@@ -532,7 +612,40 @@ test("an event's page labels its headers, shows hidden spaces and offers a comma
   await expectVisible('"Cookie" is not sent because it might contain a credential.')
   expect(await page.getByRole('heading', { level: 3 }).allInnerTexts()).toEqual(['Headers', 'Payload'])
   await expectVisible('a␣␣b c␣')
-  expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '#/event/${id}'`)
+  expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '#/event/${id}' --schema outbox`)
+})
+
+test('a search for a number does not guess an aggregate ID', async () => {
+  await rig.query(
+    "INSERT INTO outbox.events (event_type, aggregate_id, payload) VALUES ('OrderPlaced', 'customer-42', '{}')",
+  )
+  await open('#/')
+
+  await page.getByRole('searchbox').fill('42')
+  await page.keyboard.press('Enter')
+
+  await expectVisible('No event, aggregate or key matches “42”')
+})
+
+test('a payload keeps the sign of a number before its digits after a right-to-left key', async () => {
+  const id = randomUUID()
+  await rig.query("INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'OrderPlaced', $2)", [
+    id,
+    '{"מלאי": -3}',
+  ])
+  await open(`#/event/${id}`)
+  await click('Show payload')
+  await expectVisible('-3')
+
+  const [signX, digitX] = await page.evaluate<[number, number]>(`['-', '3'].map((character) => {
+    const node = [...document.querySelector('pre').childNodes].at(-1)
+    const range = new Range()
+    range.setStart(node, node.data.indexOf(character))
+    range.setEnd(node, node.data.indexOf(character) + 1)
+    return range.getBoundingClientRect().x
+  })`)
+
+  expect(signX).toBeLessThan(digitX)
 })
 
 test("the Erase page's errors use its field labels", async () => {

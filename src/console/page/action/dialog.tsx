@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX, RefObject } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import { useOutbox } from '../shared/outbox.js'
 
 interface DialogProps {
   /** A ref that lets the content close the dialog. */
@@ -13,6 +14,8 @@ interface DialogProps {
 
 /** A modal drawer for confirming an action. */
 export function Dialog({ dialog, heading, onClose, onInterrupt, children }: DialogProps): JSX.Element {
+  const { now } = useOutbox()
+
   useEffect(() => {
     const element = dialog.current
     element?.showModal()
@@ -53,6 +56,12 @@ export function Dialog({ dialog, heading, onClose, onInterrupt, children }: Dial
     <dialog ref={dialog} aria-labelledby="action-title" onClose={handleClose}>
       <div class="title">
         <h2 id="action-title">{heading}</h2>
+        {now !== null && (
+          <small>
+            {now.installation !== null && `${now.installation}, `}
+            {now.database}.{now.schema}
+          </small>
+        )}
         <button
           type="button"
           class="quiet"

@@ -3,11 +3,12 @@ import { useRef, useState } from 'preact/hooks'
 import { pauseDescriptions, type PauseIntent } from '../../../operations/actions/catalog.js'
 import type { PauseResult } from '../../../operations/actions/execute.js'
 import { commandLine } from '../../../operations/format/command-line.js'
+import { describeDiagnostic } from '../../../operations/format/diagnostic-text.js'
 import { describeExistingPause, describePausedBy } from '../../../operations/format/pause-text.js'
 import { callUntilResolved, getErrorMessage, NoReplyError } from '../shared/call.js'
-import { useCanWrite, useNowMs, useOutbox, useSchemaFlag } from '../shared/outbox.js'
+import { useCanWrite, useNowMs, useOutbox, useConnectionFlags } from '../shared/outbox.js'
 import { refreshAll } from '../shared/polling.js'
-import { formatCountWithNoun } from '../shared/format.js'
+import { capitalizeFirst, formatCountWithNoun } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
 import { Dialog } from './dialog.js'
 import { getActionTitle } from './labels.js'
@@ -25,7 +26,7 @@ export function PauseDrawer({
   const { now } = useOutbox()
   const nowMs = useNowMs()
   const canWrite = useCanWrite()
-  const schemaFlag = useSchemaFlag()
+  const connectionFlags = useConnectionFlags()
 
   const [reason, setReason] = useState('')
   const [error, setError] = useState<string | null>(null)
@@ -65,7 +66,8 @@ export function PauseDrawer({
       setPause(heldBy)
       setError(`The pause has changed, so ${destination} was not resumed. Review the new pause before you resume it.`)
     } else if (changed) {
-      close()
+      // Let the browser close the dialog so that it returns the focus.
+      dialog.current?.close()
     } else {
       setError(`${destination} was already ${action === 'pause' ? 'paused' : 'resumed'}.`)
     }
@@ -80,6 +82,7 @@ export function PauseDrawer({
         </p>
         {action === 'pause' && <p>Events in flight may still arrive. The backlog alarm stays active.</p>}
         {action === 'resume' && pause !== undefined && <p>It was {describePausedBy(pause, nowMs)}.</p>}
+        {action === 'resume' && <StepsBeforeResume destination={destination} />}
         <ReasonField reason={reason} setReason={setReason} />
         {error !== null && (
           <p class="error-banner" role="alert">
@@ -93,8 +96,21 @@ export function PauseDrawer({
         ) : (
           <p>This console is read-only. Restart it with --write, or run this in a terminal:</p>
         )}
-        <CommandLine command={commandLine(intent, reason.trim()) + schemaFlag} />
+        <CommandLine command={commandLine(intent, reason.trim()) + connectionFlags} />
       </form>
     </Dialog>
   )
+}
+
+/** Repeats the card's advice because the Resume button in the destinations table skips the card. */
+function StepsBeforeResume({ destination }: { readonly destination: string }): JSX.Element | null {
+  const nowMs = useNowMs()
+  const pause = useOutbox()
+    .now?.checks.map(({ diagnostic }) => diagnostic)
+    .filter((diagnostic) => diagnostic?.cause === 'destination-paused')
+    .find((diagnostic) => diagnostic.destination === destination)
+  if (pause === undefined || (pause.error ?? pause.waitsFor) === undefined) {
+    return null
+  }
+  return <p class="error-banner">{capitalizeFirst(describeDiagnostic(pause, nowMs).advice)}.</p>
 }

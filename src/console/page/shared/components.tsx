@@ -61,11 +61,18 @@ export const State = ({ name, messageId = null }: { readonly name: string; reado
   <span class={`state ${name}`}>{statusLabel(name, messageId)}</span>
 )
 
-export function Copy({ text, children }: { readonly text: string; readonly children: ComponentChildren }) {
+interface CopyProps {
+  /** A function is called when the user clicks. */
+  readonly text: string | (() => string)
+  readonly children: ComponentChildren
+}
+
+export function Copy({ text, children }: CopyProps): JSX.Element {
+  const getText = () => (typeof text === 'string' ? text : text())
   const [feedback, setFeedback] = useState('')
   const copy = async () => {
     setFeedback(
-      await navigator.clipboard.writeText(printable(text)).then(
+      await navigator.clipboard.writeText(printable(getText())).then(
         () => 'Copied',
         () => 'Copy failed',
       ),
@@ -74,7 +81,7 @@ export function Copy({ text, children }: { readonly text: string; readonly child
   }
 
   return (
-    <button type="button" class="quiet" onClick={() => void copy()} title={text}>
+    <button type="button" class="quiet" onClick={() => void copy()} title={getText()}>
       <span aria-live="polite">{feedback === '' ? children : feedback}</span>
     </button>
   )

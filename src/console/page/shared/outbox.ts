@@ -31,8 +31,8 @@ export const useCanWrite = (): boolean => useOutbox().now?.mayWrite !== false
 /** Returns the current time according to the database clock. All ages are based on this clock. */
 export const useNowMs = () => Date.now() + (useOutbox().now?.aheadMs ?? 0)
 
-/** Returns the `--schema` flag to append to suggested commands, or an empty string for the default schema. */
-export function useSchemaFlag(): string {
-  const schema = useOutbox().now?.schema ?? 'outbox'
-  return schema === 'outbox' ? '' : ` --schema ${schema}`
+/** Returns the flags that make a suggested command use this outbox, with a leading space. */
+export function useConnectionFlags(): string {
+  // Without these flags, a command would use whichever outbox the environment names. A placeholder makes it fail instead.
+  return ` ${useOutbox().now?.connectionFlags ?? '<connection flags>'}`
 }

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { CallName, Calls } from '../../contract.js'
 import { call, getErrorMessage } from './call.js'
 import { capitalizeFirst, formatClockTime } from './format.js'
@@ -7,8 +7,18 @@ import { shouldPoll, onRefresh } from './polling.js'
 export interface QueryResult<Name extends CallName> {
   /** Undefined until the first response arrives. */
   readonly answer: Calls[Name]['answer'] | null | undefined
-  /** Set if the last call failed or a refresh is taking too long. In both cases, the data is stale. */
+  /** Explains why the data is stale or missing. */
   readonly error: string | null
+  readonly staleness: Staleness | null
+}
+
+/** The last call failed, a refresh is taking too long, or a refresh was skipped. */
+export type Staleness = 'failed' | 'waiting' | 'paused'
+
+interface Failure {
+  readonly key: string
+  readonly staleness: Staleness
+  readonly error: string
 }
 
 /** After a slow call, wait this multiple of its duration to limit the load on a struggling database. */
@@ -18,7 +28,8 @@ const MAX_COOLDOWN_MS = 5 * 60_000
 /** The server retries a failing database for about a minute, so don't wait for an error to mark the data as stale. */
 const STALE_AFTER_MS = 5000
 
-export const STILL_WAITING = 'The database has not responded to the latest refresh yet.'
+const STILL_WAITING = 'The database has not responded to the latest refresh yet.'
+const NOT_IN_USE = 'Auto-refresh stopped because the page was not in use. To update it, choose Refresh.'
 
 /**
  * Polls an API call while the page is in use. A null request disables it. If `intervalSeconds` is null, the call is
@@ -30,7 +41,8 @@ export function useQuery<Name extends CallName>(
   intervalSeconds: number | null,
 ): QueryResult<Name> {
   const [reply, setReply] = useState<{ readonly key: string; readonly answer: Calls[Name]['answer'] }>()
-  const [failure, setFailure] = useState<{ readonly key: string; readonly error: string }>()
+  const [failure, setFailure] = useState<Failure>()
+  const repliedAtMs = useRef<number | null>(null)
   const key = JSON.stringify(request)
 
   useEffect(() => {
@@ -42,9 +54,11 @@ export function useQuery<Name extends CallName>(
     // A call already in flight when a refresh is requested may return data from before the user's action.
     let isOutdated = false
     let isCanceled = false
-    let isFresh = false
+    // A change of interval keeps the previous reply.
+    let isFresh = reply?.key === key
     let cooldownUntilMs = 0
     let staleTimer: ReturnType<typeof setTimeout> | undefined
+    const markStale = (staleness: Staleness, error: string) => setFailure({ key, staleness, error })
 
     const refresh = async (): Promise<void> => {
       isOutdated = isLoading
@@ -55,7 +69,10 @@ export function useQuery<Name extends CallName>(
       isLoading = true
       const startedAtMs = Date.now()
       if (isFresh) {
-        staleTimer = setTimeout(() => setFailure({ key, error: STILL_WAITING }), STALE_AFTER_MS)
+        // The data can already be old, such as after the computer slept.
+        const overdueMs = startedAtMs - (repliedAtMs.current ?? 0) - (intervalSeconds ?? Infinity) * 1000
+        const graceMs = overdueMs > STALE_AFTER_MS ? 0 : STALE_AFTER_MS
+        staleTimer = setTimeout(() => markStale('waiting', STILL_WAITING), graceMs)
       }
 
       const result = await call(name, request).catch(getErrorMessage)
@@ -71,8 +88,10 @@ export function useQuery<Name extends CallName>(
 
       isFresh = typeof result !== 'string'
       if (typeof result === 'string') {
-        setFailure({ key, error: describeFailure(result, cooldownMs) })
+        const sentence = capitalizeFirst(result).replace(/\.?$/, '.')
+        markStale('failed', cooldownMs === 0 ? sentence : `${sentence} ${describeCooldown(cooldownUntilMs)}`)
       } else {
+        repliedAtMs.current = Date.now()
         setReply({ key, answer: result.answer })
         setFailure(undefined)
       }
@@ -83,8 +102,15 @@ export function useQuery<Name extends CallName>(
     }
 
     const poll = () => {
-      if (shouldPoll() && !isLoading && Date.now() >= cooldownUntilMs) {
+      const isInUse = shouldPoll()
+      if (isLoading) {
+        return
+      }
+
+      if (isInUse && Date.now() >= cooldownUntilMs) {
         void refresh()
+      } else if (isFresh) {
+        markStale('paused', isInUse ? `The last refresh was slow. ${describeCooldown(cooldownUntilMs)}` : NOT_IN_USE)
       }
     }
 
@@ -104,15 +130,10 @@ export function useQuery<Name extends CallName>(
   return {
     answer: reply?.key === key ? reply.answer : undefined,
     error: failure?.key === key ? failure.error : null,
+    staleness: failure?.key === key ? failure.staleness : null,
   }
 }
 
-function describeFailure(error: string, cooldownMs: number): string {
-  const sentence = capitalizeFirst(error).replace(/\.?$/, '.')
-  if (cooldownMs === 0) {
-    return sentence
-  }
-
-  const until = formatClockTime(Date.now() + cooldownMs, Date.now())
-  return `${sentence} Auto-refresh is paused until ${until}. To try again now, choose Refresh.`
+function describeCooldown(untilMs: number): string {
+  return `Auto-refresh is paused until ${formatClockTime(untilMs, Date.now())}. To try again now, choose Refresh.`
 }
