@@ -60,7 +60,9 @@ function listSteps(summary: ConsumerSummary, { nowMs, schema }: Layout): string[
     return []
   }
   if (condition !== 'failing') {
-    const list = format(`outbox list ${formatFlag('--consumer', name)} --status unhandled`)
+    // Without a start, the list would search the whole history. PostgreSQL can round the time up.
+    const fromMs = summary.hasMoreUnhandled ? undefined : (summary.unhandledSinceMs ?? 0) - 1
+    const list = format(consumerCommandLine('list', { consumer: name, state: 'unhandled', fromMs }))
     return [`Action required: ${conditionAdvice[condition]}`, `To list the events: ${list}`]
   }
 

@@ -36,7 +36,7 @@ function canReceiveFrom(destination: string, consumer: string, eventDestinations
   return destination === consumer || !eventDestinations.includes(consumer)
 }
 
-/** Lists up to `limit` rows, in the order of the events' first failure, delivery or creation. */
+/** Lists up to `limit` rows, in the order of the events' first failure, discard, delivery or creation. */
 export async function listConsumerEvents(
   executor: SqlExecutor,
   schema: string,

@@ -16,13 +16,13 @@ export function buildIsOpenSql(outbox: string, failure: string): string {
   ), 1) = 1`
 }
 
-/** Tests whether the consumer has an inbox entry for the event of receipt `s`, whose `replay_id` starts with `prefix`. */
-export function buildIsRecordedSql({ outbox, bind }: Query, { name }: KnownConsumer, prefix = ''): string {
+/** Tests whether the consumer has an inbox entry for the event of receipt `s`. */
+export function buildIsRecordedSql({ outbox, bind }: Query, { name }: KnownConsumer): string {
   // The subquery hides the name from PostgreSQL's planner, whose statistics may not have a new consumer yet.
   return `(
     SELECT /*+ INDEX(i PRIMARY) */ 1
     FROM ${outbox}.inbox_events i
-    WHERE i.consumer = (SELECT ${bind(name)}) AND i.event_id = CONCAT(s.event_id, '') AND i.replay_id LIKE '${prefix}%'
+    WHERE i.consumer = (SELECT ${bind(name)}) AND i.event_id = CONCAT(s.event_id, '')
     ORDER BY i.replay_id
     LIMIT 1
   ) IS NOT NULL`

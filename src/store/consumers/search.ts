@@ -1,8 +1,9 @@
 // Finds a consumer's events by their state. Each page's SQL narrows the candidates, and `readOutcomes` decides.
 import type { SqlExecutor } from '../../core/ports/index.js'
+import type { Deadline } from '../../platform/deadline.js'
+import { readAuditedEventIds } from '../actions/audit-log.js'
 import type { EventFilter } from '../shared/engine-port.js'
-import { SKIP_PREFIX } from '../shared/inbox-port.js'
-import { text } from '../shared/row.js'
+import { integer, text } from '../shared/row.js'
 import { buildFilterConditions } from '../shared/search.js'
 import type { KnownConsumer } from './known-consumers.js'
 import { type ConsumerOutcome, type ConsumerStateName, hasOpenFailure } from './outcome.js'
@@ -12,6 +13,7 @@ import { type EventOutcomes, readOutcomes } from './read-outcomes.js'
 import { buildFailureRange, readTimePages, type TimeRange } from './time-pages.js'
 
 const PAGE_ROWS = 5000
+/** An action changes one batch per transaction, so an audit entry has no more events than this. */
 const EVENTS_PER_BATCH = 500
 
 /** Selects events at one consumer. `fromMs` and `untilMs` apply to the time of a delivery. */
@@ -31,6 +33,8 @@ export interface ConsumerSearch {
   readonly order: 'newest' | 'oldest'
   /** If specified, omits events that are still queued or have a later receipt. */
   readonly leftBeforeMs?: number | undefined
+  /** The search ends without reading another page once this has passed, so later matches may be missing. */
+  readonly deadline?: Deadline | undefined
 }
 
 export interface ConsumerMatch extends Omit<EventOutcomes, 'outcomes'> {
@@ -45,12 +49,10 @@ export async function* searchConsumerEvents(
   schema: string,
   search: ConsumerSearch,
 ): AsyncGenerator<readonly ConsumerMatch[]> {
-  const { consumer, filter } = search
+  const { consumer, filter, deadline } = search
   const seenIds = new Set<string>()
 
-  for await (const candidates of filter.ids
-    ? findNamed(executor, schema, search)
-    : findPaged(executor, schema, search)) {
+  for await (const candidates of findCandidates(executor, schema, search)) {
     const ids = [...new Set(candidates).difference(seenIds)]
     ids.forEach((id) => seenIds.add(id))
 
@@ -60,7 +62,23 @@ export async function* searchConsumerEvents(
       const matches = [...results].map(([id, { outcomes, ...rest }]) => ({ id, outcome: outcomes[0] ?? null, ...rest }))
       yield matches.filter((match) => isMatch(match, filter))
     }
+    if (deadline !== undefined && deadline.remainingMs() <= 0) {
+      return
+    }
   }
+}
+
+function findCandidates(
+  executor: SqlExecutor,
+  schema: string,
+  search: ConsumerSearch,
+): AsyncGenerator<readonly string[]> {
+  const { ids, state, aggregateId, orderingKey } = search.filter
+  if (ids !== undefined) {
+    return findNamed(executor, schema, search, ids)
+  }
+  const isInAuditLog = state === 'discarded' && (aggregateId ?? orderingKey) === undefined
+  return isInAuditLog ? findDiscarded(executor, schema, search) : findPaged(executor, schema, search)
 }
 
 function isMatch({ outcome, facts, destinations }: ConsumerMatch, filter: ConsumerFilter): boolean {
@@ -81,8 +99,8 @@ async function* findNamed(
   executor: SqlExecutor,
   schema: string,
   search: ConsumerSearch,
+  ids: readonly string[],
 ): AsyncGenerator<readonly string[]> {
-  const ids = search.filter.ids ?? []
   for (let start = 0; start < ids.length; start += PAGE_ROWS) {
     const query = await createQuery(executor, schema)
     const { dialect, bind, read } = query
@@ -90,6 +108,24 @@ async function* findNamed(
       FROM ${dialect.textList(bind(JSON.stringify(ids.slice(start, start + PAGE_ROWS))), 's')}
       WHERE ${buildEventCondition(query, dialect.eventId('s.item'), search)}`)
     yield rows.map((row) => text(row, 'id'))
+  }
+}
+
+/** Reads the audit log because the inbox has no index on its markers. */
+async function* findDiscarded(
+  executor: SqlExecutor,
+  schema: string,
+  search: ConsumerSearch,
+): AsyncGenerator<readonly string[]> {
+  const { outbox, dialect, bind, read } = await createQuery(executor, schema)
+  const sql = `SELECT a.id
+    FROM ${outbox}.audit a
+    WHERE a.action = 'consumer-discard' AND ${dialect.jsonText('a.filter', 'consumer')} = ${bind(search.consumer.name)}
+    ORDER BY a.id ${search.order === 'oldest' ? 'ASC' : 'DESC'}`
+
+  for (const entry of await read(sql, ['id'])) {
+    const ids = await readAuditedEventIds(executor, schema, { auditId: integer(entry, 'id'), limit: EVENTS_PER_BATCH })
+    yield* findNamed(executor, schema, search, ids)
   }
 }
 
@@ -166,8 +202,6 @@ function buildReceiptCondition(query: Query, consumer: KnownConsumer, state: Con
   switch (state) {
     case 'unhandled':
       return buildIsUnhandledSql(query, consumer)
-    case 'discarded':
-      return buildIsRecordedSql(query, consumer, SKIP_PREFIX)
     case 'handled':
       return buildIsRecordedSql(query, consumer)
     default:

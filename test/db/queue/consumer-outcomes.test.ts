@@ -20,7 +20,7 @@ describe("an event's state at a consumer", () => {
     { state: 'handled', inbox: [''], failures: [] },
     { state: 'handled', inbox: [''], failures: [{ isLast: true }] },
     { state: 'handled', inbox: ['', 'discarded:', 'r1'], failures: [] },
-    { state: 'discarded', inbox: ['', 'discarded:'], failures: [{}] },
+    { state: 'discarded', inbox: [], failures: [{}] },
     { state: 'failing', inbox: [], failures: [{}] },
     { state: 'failing', inbox: [''], failures: [{ replayId: 'r1' }] },
     { state: 'failing', inbox: ['', 'unfinished:'], failures: [{}] },
@@ -34,6 +34,9 @@ describe("an event's state at a consumer", () => {
       }
       for (const failure of failures) {
         await fail(id, failure)
+      }
+      if (state === 'discarded') {
+        await rig.change('discard', '--all')
       }
 
       expect(await list()).toMatchObject([{ id, status: 'delivered', consumers: [{ name: 'stock', state }] }])
