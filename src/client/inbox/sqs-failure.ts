@@ -2,7 +2,7 @@
 import type { ReceivedEvent } from '../../core/model/received-event.js'
 import { toFields } from '../../platform/value-types.js'
 import { formatErrorWithoutValues, isLocalContext } from './failure-text.js'
-import { fromSqs, getAttempt, type SqsRecord } from './sqs-record.js'
+import { findEvent, getAttempt, type SqsRecord } from './sqs-record.js'
 
 /** Identifies a message that failed. It contains no payload, so it's safe to log. */
 export interface FailedMessage {
@@ -75,14 +75,7 @@ export function logFailure(error: unknown, message: FailedAttempt, context: unkn
  * failing.
  */
 export function logUntried(record: SqsRecord): void {
-  let event: ReceivedEvent | undefined
-  try {
-    event = fromSqs(record)
-  } catch {
-    // The parse error is reported when the message is actually processed.
-  }
-
-  const summary = formatSummary(buildFailedAttempt(record, event), 'tried')
+  const summary = formatSummary(buildFailedAttempt(record, findEvent(record)), 'tried')
   // oxlint-disable-next-line no-console -- as in logFailure
   console.error(`${summary} an earlier message in its FIFO message group failed`)
 }

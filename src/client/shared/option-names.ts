@@ -5,6 +5,7 @@ const GUESSES: Readonly<Record<string, RegExp>> = {
   schema: /^(outbox)?schema(name)?$/,
   defaultHeaders: /^getdefaultheaders$/,
   maxAttempts: /^(attempts|(max)?(re)?tries)$/,
+  storeErrorMessages: /^(store|record|save)(error|failure)?messages?$|^storeerrors?$/,
   onDuplicate: /^(if|on|throwon|skipon|skip)duplicate(s|key)?$/,
 }
 /** Names such as `$schema` and `scheme` look like typos, but they're common in shared configuration objects. */
