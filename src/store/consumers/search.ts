@@ -124,7 +124,10 @@ async function* findDiscarded(
     ORDER BY a.id ${search.order === 'oldest' ? 'ASC' : 'DESC'}`
 
   for (const entry of await read(sql, ['id'])) {
-    const ids = await readAuditedEventIds(executor, schema, { auditId: integer(entry, 'id'), limit: EVENTS_PER_BATCH })
+    const ids = await readAuditedEventIds(executor, schema, {
+      auditIds: [integer(entry, 'id')],
+      limit: EVENTS_PER_BATCH,
+    })
     yield* findNamed(executor, schema, search, ids)
   }
 }
