@@ -45,11 +45,21 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'call settle',
     'call take_slot',
   ],
-  outbox_cleanup: ['SELECT meta', 'call cleanup_batch', 'call discard_failed', 'call record_pass'],
+  outbox_cleanup: [
+    'SELECT meta',
+    'call cleanup_batch',
+    'call cleanup_failures',
+    'call discard_failed',
+    'call record_pass',
+  ],
   outbox_monitor: [
     'SELECT meta',
     'SELECT routes',
     'SELECT debezium_destinations',
+    'SELECT destinations.name',
+    'SELECT destinations.target',
+    'SELECT events.destination',
+    'SELECT events.id',
     'SELECT refused_rows.id',
     'SELECT adoptions',
     'SELECT adoption_moves',
@@ -82,6 +92,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'SELECT refused_rows',
     ...[
       'audit',
+      'consumer_failures',
       'destinations',
       'events',
       'leases',
@@ -95,6 +106,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     ].map((name) => `SELECT ${name}`),
     ...[
       'act',
+      'act_for_consumer',
       'backlog',
       'choose',
       'destination_mode',

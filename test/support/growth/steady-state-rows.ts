@@ -16,6 +16,7 @@ export const steadyStateRows: readonly GrowthRow[] = [
     play: pruneAgedInbox,
   },
   { name: 'recording a relay run after a week of heartbeats', size: 1000, inCi: true, play: recordRun },
+  { name: "a cleanup batch of consumers' failures", size: 1000, inCi: true, play: cleanUpFailures },
   // A page has 20,000 receipts.
   { name: 'a search for missed events', size: 21_000, play: findMissedEvents },
 ]
@@ -76,6 +77,28 @@ async function recordRun(rig: PlanRig, size: number): Promise<Work> {
 
   expect(await query(`SELECT 1 FROM outbox.passes WHERE id = 'run${size}'`)).toEqual([])
   return { bounded: { 'recording a run': entries } }
+}
+
+async function cleanUpFailures(rig: PlanRig, size: number): Promise<Work> {
+  const { query, measure, store, dialect } = rig.session
+  await installEmptyInbox(rig.engine, rig.session)
+  await query('TRUNCATE outbox.consumer_failures')
+  await analyze(rig, 'inbox_events')
+  await analyze(rig, 'consumer_failures')
+
+  // The consumer has since handled every second event. The events themselves are gone.
+  await query(`INSERT INTO outbox.consumer_failures
+    (event_id, consumer, replay_id, attempts, first_at, last_at, gave_up, error_code, message)
+    SELECT ${rig.uuid}, 'stock', '', i, ${dialect.now}, ${dialect.now}, FALSE, 'Error', 'text' FROM ${rig.series(size)}`)
+  await query(`INSERT INTO outbox.inbox_events (consumer, event_id)
+    SELECT 'stock', CONCAT(event_id, '') FROM outbox.consumer_failures WHERE attempts % 2 = 0`)
+
+  const first = await measure(() => store.cleanupFailures(200, null))
+  const second = await measure(() => store.cleanupFailures(200, first.result))
+
+  expect(second.result).not.toBeNull()
+  await query('TRUNCATE outbox.consumer_failures')
+  return { bounded: { 'the first batch': first.entries, 'the second batch': second.entries } }
 }
 
 async function findMissedEvents(rig: PlanRig, size: number): Promise<Work> {

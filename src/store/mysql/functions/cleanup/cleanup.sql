@@ -1,5 +1,5 @@
--- Deletes up to p_max_rows events that are past retention, along with their receipts. Returns
--- {"deleted", "next_at"}.
+-- Deletes up to p_max_rows events that are past retention, along with their receipts and the error
+-- messages of consumers. Returns {"deleted", "next_at"}.
 --
 -- Each call reads a limited number of receipts, starting at the time p_from. This bounds the work
 -- even if a replay or another destination is retaining many old events. Specify NULL for the first
@@ -62,6 +62,14 @@ BEGIN
     ON receipt.event_id = expired.event_id
     AND receipt.destination = expired.destination
     AND receipt.at = expired.at;
+
+  -- A message can quote the payload. The rest of a failure stays because dead letters outlive events.
+  -- This must be a locking read to see a message that was stored after this function's snapshot.
+  -- It comes last because its gap locks make record_failure() wait for the commit.
+  UPDATE JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
+  STRAIGHT_JOIN consumer_failures failure FORCE INDEX (PRIMARY)
+    ON failure.event_id = expired.id
+  SET failure.message = NULL;
 
   RETURN JSON_OBJECT(
     'deleted', COALESCE(JSON_LENGTH(v_expired), 0),

@@ -1,5 +1,5 @@
 -- Deletes up to p_max_rows events that left their last queue more than p_retention_seconds ago,
--- along with their receipts.
+-- along with their receipts and the error messages of consumers.
 --
 -- Each call reads a limited number of receipts, starting at the time p_from. This bounds the work
 -- even if a replay or another destination is retaining many old events. Specify null for the first
@@ -81,6 +81,12 @@ BEGIN
 
   DELETE FROM events
   WHERE id = ANY (v_ids);
+
+  -- A message can quote the payload. The rest of a failure stays because dead letters outlive events.
+  UPDATE consumer_failures
+  SET message = NULL
+  WHERE event_id = ANY (v_ids)
+    AND message IS NOT NULL;
 
   WITH deleted_receipts AS (
     DELETE FROM receipts
