@@ -143,6 +143,7 @@ test('a legacy outbox keeps working if missing settings or custom SQL objects bl
 
   await rig.installBeside()
   await rig.query(`CREATE MATERIALIZED VIEW report AS SELECT * FROM outbox_receipt;
+    CREATE VIEW actions AS SELECT * FROM outbox_audit;
     CREATE PUBLICATION warehouse FOR TABLE outbox;
     ALTER TABLE outbox ENABLE ROW LEVEL SECURITY, ADD tenant text NOT NULL DEFAULT '';
     ALTER TABLE outbox ALTER tenant DROP DEFAULT;
@@ -154,6 +155,7 @@ test('a legacy outbox keeps working if missing settings or custom SQL objects bl
 
   for (const name of [
     'view report',
+    'view actions depends on table outbox_audit, which stops receiving rows',
     'publication warehouse',
     'row-level',
     'column tenant',
@@ -230,13 +232,12 @@ test('upgrading a legacy outbox as a non-superuser preserves grants and dependen
   await run(
     master,
     `GRANT INSERT (event_type, payload), SELECT (id) ON outbox TO ${direct};
-    GRANT SELECT ON outbox_status, outbox_receipt TO ${analyst};
+    GRANT SELECT ON outbox_status TO ${analyst};
     ALTER TABLE outbox ADD tenant text;
     CREATE FUNCTION set_tenant() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.tenant := 'acme'; RETURN NEW; END $$;
     CREATE TRIGGER set_tenant BEFORE INSERT ON outbox FOR EACH ROW EXECUTE FUNCTION set_tenant();
     CREATE TABLE notes (event_id uuid REFERENCES outbox);
-    CREATE VIEW report AS
-      SELECT tenant, status, r.destination FROM outbox JOIN outbox_status USING (id) JOIN outbox_receipt r ON event_id = id;
+    CREATE VIEW report AS SELECT tenant, status, s.destination FROM outbox JOIN outbox_status s USING (id);
     ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO ${analyst}`,
   )
   await rig.query(`GRANT outbox_writer TO ${member}`)
@@ -259,7 +260,7 @@ test('upgrading a legacy outbox as a non-superuser preserves grants and dependen
   }
 
   expect(await rig.deliver()).toHaveLength(4)
-  expect(await run(analyst, 'SELECT * FROM outbox_status JOIN outbox_receipt ON event_id = id')).toHaveLength(4)
+  expect(await run(analyst, 'SELECT * FROM outbox_status')).toHaveLength(4)
   expect(await rig.query('SELECT DISTINCT * FROM report')).toEqual([
     { tenant: 'acme', status: 'published', destination: 'queue' },
   ])

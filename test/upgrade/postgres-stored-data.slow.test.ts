@@ -30,16 +30,14 @@ test('an outbox of release 6b76a10 keeps and delivers its events in every state,
   await rig.query(format1.inboxSql({ schema: 'public' }))
   const oldLibrary = await importReleased<Format1Inbox>('6b76a10', 'inbox/index.js')
   await oldLibrary.createInbox({ database: rig.oldDatabase }).handleOnce('stored', effect)
-  const readData = async () => ({
-    events: await rig.query('SELECT * FROM outbox ORDER BY id'),
-    receipts: await rig.query('SELECT * FROM outbox_receipt ORDER BY event_id'),
-    audit: await rig.query('SELECT * FROM outbox_audit ORDER BY id'),
-  })
-  const before = await readData()
+  const readEvents = () => rig.query('SELECT * FROM outbox ORDER BY id')
+  const events = await readEvents()
+  const history = await rig.readOldHistory()
 
   await rig.migrate()
   await migrateInboxWithTakeover(database, rig.context())
-  expect(await readData()).toEqual(before)
+  expect(await readEvents()).toEqual(events)
+  expect(await rig.readHistory()).toEqual(history)
 
   const relay = await startWebhookRelay({ engine: 'postgres', api }, 'outbox', ['queue'])
   const expectDeliveries = (types: readonly string[]) =>

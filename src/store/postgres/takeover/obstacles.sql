@@ -12,7 +12,7 @@ WITH tables AS (
 -- Find the objects that depend on the tables being replaced. Objects that depend on the old outbox
 -- table move with it, so they aren't included here.
 dependents AS (
-  SELECT pg_depend.*, reader.oid AS view_oid, reader.relkind
+  SELECT pg_depend.*, reader.oid AS view_oid, reader.relkind, replaced.oid IN (receipts, audit) AS is_history
   FROM tables
   JOIN pg_class AS replaced ON replaced.oid IN (new_events, receipts, audit)
   JOIN pg_depend ON pg_depend.refobjid IN (replaced.oid, replaced.reltype) AND pg_depend.deptype = 'n'
@@ -36,6 +36,16 @@ SELECT format(
 )
 FROM dependents
 WHERE relkind IS DISTINCT FROM 'v'
+  AND NOT is_history
+
+UNION
+SELECT format(
+  '%s depends on %s, which stops receiving rows: drop it, and use {{new}}.status or {{new}}.audit afterwards',
+  pg_describe_object(classid, objid, 0), pg_describe_object(refclassid, refobjid, 0)
+)
+FROM dependents
+WHERE is_history
+  AND view_oid IS DISTINCT FROM to_regclass('{{old}}.outbox_status')
 
 UNION
 SELECT format(
