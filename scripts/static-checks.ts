@@ -6,7 +6,7 @@ const TSC = 'node node_modules/typescript-7/bin/tsc'
 
 const CHECKS: Readonly<Record<string, readonly string[]>> = {
   format: ['oxfmt --check'],
-  types: [`${TSC} -p tsconfig.source.json`, `${TSC} -p src/console/page`],
+  types: [`${TSC} -p tsconfig.source.json`, `${TSC} -p src`, `${TSC} -p src/console/page`],
   code: ['oxlint'],
   docs: ['tsx scripts/lint/run.ts'],
   imports: [

@@ -112,7 +112,7 @@ test('a Kysely inbox transaction rejects statements after it is rolled back', as
   expect(() => retainedConnection.executeQuery(sql`late`.compile(db))).toThrow(
     'the inbox has abandoned this transaction',
   )
-  expect(() => retainedConnection.streamQuery(sql`late`.compile(db))).toThrow(
+  expect(() => retainedConnection.streamQuery(sql`late`.compile(db), 1)).toThrow(
     'the inbox has abandoned this transaction',
   )
   expect(sent).toEqual(['begin', 'early', 'rollback'])
