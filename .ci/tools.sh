@@ -9,7 +9,6 @@ need() {
   mkdir -p "$tools" && chmod 755 "$tools"
   for tool in "$@"; do
     case $tool in
-      node-24) bin=$(flock "$tools/node.lock" npx -y node@24 -p 'path.dirname(process.execPath)') && export PATH="$bin:$PATH" ;;
       php) debian_packages php-cli php-mysql php-illuminate-database ;;
       php-clients) debian_packages php-pgsql php-amqplib ;;
       chromium | pgbouncer) debian_packages "$tool" ;;

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * Keeps the heap close to its live size, unless the user has sized its young generation. On a large machine, Node.js 24
+ * Keeps the heap close to its live size, unless the user has sized its young generation. On a large machine, V8
  * otherwise lets several times that much garbage accumulate. Call it before loading other modules, which would grow the
  * heap.
  */

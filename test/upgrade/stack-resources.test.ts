@@ -49,7 +49,7 @@ function createConsumerStack({ ConsumerQueue }: typeof current, app: App): Stack
   for (const [id, from] of Object.entries(sources)) {
     const code = Code.fromInline('exports.handler = () => {}')
     const handler = new LambdaFunction(stack, `${id}Handler`, {
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       handler: 'index.handler',
       code,
     })
@@ -140,7 +140,7 @@ function createShopStack(release: typeof current): Stack {
   }
 
   const code = Code.fromInline('exports.handler = () => {}')
-  const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+  const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_26_X, handler: 'index.handler', code })
   new release.DataApiUser(stack, 'User', { cluster, role: 'stock', inbox: 'on' }).attachTo(handler)
   for (const from of [destinations.bus, destinations.topic]) {
     new release.ConsumerQueue(stack, `From${from.node.id}`, {

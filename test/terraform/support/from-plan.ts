@@ -10,6 +10,7 @@ import {
   type Role,
   sorted,
 } from './deployment.js'
+import { restoreRuntime } from './module-copy.js'
 import type { PlannedResource } from './offline-plan.js'
 
 type Values = PlannedResource['values']
@@ -52,12 +53,7 @@ export function readPlannedDeployment(resources: readonly PlannedResource[], nam
 
       return {
         description: lambda.description,
-        // AWS provider 6.46 rejects the constructs' runtime, so the module uses the previous one.
-        runtime: [
-          lambda.runtime === 'nodejs24.x' ? 'nodejs26.x' : lambda.runtime,
-          lambda.architectures,
-          lambda.handler,
-        ],
+        runtime: [restoreRuntime(lambda.runtime), lambda.architectures, lambda.handler],
         timeout: lambda.timeout,
         memory: lambda.memory_size,
         concurrency: lambda.reserved_concurrent_executions === -1 ? undefined : lambda.reserved_concurrent_executions,

@@ -1,12 +1,10 @@
 import { existsSync } from 'node:fs'
-import { mkdir, symlink, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { getSanitizedEnvironment, runProgram } from '../../../scripts/support/program.js'
+import { copyModule } from './module-copy.js'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
-
-/** The module source from the guide. Each workspace links it to this repository. */
+/** The module source from the guide. Each workspace has a copy of the module there. */
 export const MODULE_SOURCE = './node_modules/aurora-outbox-relay/deploy/terraform'
 
 /** A root module in a separate directory. Its provider only calls one loopback address. */
@@ -31,8 +29,7 @@ export async function openWorkspace({ directory, endpoint, region, signal }: Wor
     )
   }
 
-  await mkdir(path.join(directory, 'node_modules'), { recursive: true })
-  await symlink(root, path.join(directory, 'node_modules/aurora-outbox-relay'))
+  await copyModule(path.join(directory, MODULE_SOURCE))
 
   const write: Workspace['write'] = (file, content) =>
     writeFile(path.join(directory, file), typeof content === 'string' ? content : JSON.stringify(content, undefined, 2))
