@@ -1,5 +1,4 @@
 // Writes config.schema.json. The package build runs this script.
-import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import type { PropertyDoc } from '../src/destinations/shared/config-property.js'
 import { partialConfigSchema, stackConfigSchema } from '../src/config/file/schema.js'
@@ -55,6 +54,6 @@ function withDescription(_key: string, node: unknown): unknown {
   return { description: `${sentences.join('. ')}.`.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1'), ...keywords }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   writeGeneratedFile('config.schema.json', renderConfigSchema())
 }

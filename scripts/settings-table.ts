@@ -29,7 +29,7 @@ export const generatedPages = (): Readonly<Record<string, string>> => ({
   'docs/reference/logs-and-metrics.md': renderLogsAndMetrics(),
 })
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   for (const [name, text] of Object.entries(generatedPages())) {
     const file = fileURLToPath(new URL(`../${name}`, import.meta.url))
     const hasChanged = !existsSync(file) || readFileSync(file, 'utf8') !== text

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../core/model/errors.js'
@@ -24,16 +25,9 @@ export interface ConsoleServer {
  */
 export async function startConsole(outbox: ConsoleContext, port: number): Promise<ConsoleServer> {
   const server = createServer()
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      const isPortInUse = error.code === 'EADDRINUSE'
-      reject(
-        isPortInUse
-          ? new ConfigurationError('--port', `--port ${port} is in use. Specify another port, or 0 for any free port`)
-          : error,
-      )
-    })
-    server.listen(port, '127.0.0.1', resolve)
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: NodeJS.ErrnoException) => {
+    const problem = `--port ${port} is in use. Specify another port, or 0 for any free port`
+    throw error.code === 'EADDRINUSE' ? new ConfigurationError('--port', problem) : error
   })
 
   const boundPort = (server.address() as AddressInfo).port

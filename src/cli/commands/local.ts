@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
+import { aborted } from 'node:util'
 import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { LocalStack } from '../../local/stack.js'
@@ -142,7 +143,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
       terminal.out(formatReadyMessage(description, stack.environment, { detached: options.detach }))
     }
 
-    await waitForAbort(stop)
+    await aborted(stop, stop)
     return exitCode.ok
   } finally {
     await stopWatching?.()
@@ -160,15 +161,6 @@ function withStackEnvironment(terminal: Terminal, stack: LocalStack): Terminal {
   }
   return { ...terminal, environment: { ...inheritedEnvironment, ...stack.environment } }
 }
-
-const waitForAbort = (signal: AbortSignal): Promise<void> =>
-  new Promise((resolve) => {
-    if (signal.aborted) {
-      resolve()
-    } else {
-      signal.addEventListener('abort', () => resolve(), { once: true })
-    }
-  })
 
 /** The time between asking the command to stop and killing it. */
 const KILL_GRACE_MS = 10_000

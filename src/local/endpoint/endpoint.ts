@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../../core/model/errors.js'
@@ -32,19 +33,9 @@ export async function startEndpoint(
   // Outlast the SDKs' idle timeouts. The default of 5 s can close a connection just as a client reuses it.
   server.keepAliveTimeout = 120_000
 
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      const isInUse = error.code === 'EADDRINUSE'
-      reject(
-        isInUse
-          ? new ConfigurationError(
-              'port',
-              `port ${port} is in use: specify a different port with --port, or use --port 0 to select a free port`,
-            )
-          : error,
-      )
-    })
-    server.listen(port, '127.0.0.1', resolve)
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: NodeJS.ErrnoException) => {
+    const problem = `port ${port} is in use: specify a different port with --port, or use --port 0 to select a free port`
+    throw error.code === 'EADDRINUSE' ? new ConfigurationError('port', problem) : error
   })
 
   const boundPort = (server.address() as AddressInfo).port

@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import { open, readFile, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
@@ -82,10 +83,7 @@ export async function spawnOnFreePort(spawnOn: (port: number) => Promise<Server>
 
 async function findFreePort(): Promise<number> {
   const probe = createServer()
-  await new Promise<void>((resolve, reject) => {
-    probe.once('error', reject)
-    probe.listen(0, '127.0.0.1', resolve)
-  })
+  await once(probe.listen(0, '127.0.0.1'), 'listening')
 
   const { port } = probe.address() as { readonly port: number }
   await new Promise((resolve) => probe.close(resolve))

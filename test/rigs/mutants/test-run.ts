@@ -59,7 +59,7 @@ export async function runTests(options: TestRunOptions): Promise<TestRun> {
       'run',
       ...[...projects].flatMap((project) => ['--project', project]),
       '--testNamePattern',
-      [...new Set(killers.map(({ test }) => escapeRegExp(test)))].join('|'),
+      [...new Set(killers.map(({ test }) => RegExp.escape(test)))].join('|'),
       ...files,
     ],
     {
@@ -120,5 +120,3 @@ export const formatCause = ({ message }: { readonly message: string }): string =
 /** Returns whether a test matches a killer. */
 export const isNamed = (killer: Killer, { file, test }: Killer): boolean =>
   file === killer.file && test.includes(killer.test)
-
-const escapeRegExp = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
