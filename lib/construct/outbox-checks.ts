@@ -1,6 +1,7 @@
 // Runs an outbox's checks. Those that depend on the rest of the app are deferred until synthesis.
 import type { Construct } from 'constructs'
 import { findLikelyMistakes } from '../../src/config/likely-mistakes.js'
+import { checkTakeoverSource } from '../../src/config/takeover-source.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { reportConsumerRoutes } from '../checks/consumer-routes.js'
 import { reportConsumerSources } from '../checks/consumer-sources.js'
@@ -38,6 +39,7 @@ export function registerInstallation(construct: Construct, outbox: ConfiguredOut
 /** Rejects conflicting props and warns about likely mistakes. */
 export function checkOutbox(construct: Construct, outbox: ConfiguredOutbox, timing: Timing): void {
   const { props, installation, location, consumers } = outbox
+  checkTakeoverSource({ ...props, installation })
   if (props.proxy !== undefined) {
     checkNotOnDemand(props.profile, 'proxy', 'its connections keep the cluster from pausing')
   }
@@ -50,7 +52,7 @@ export function checkOutbox(construct: Construct, outbox: ConfiguredOutbox, timi
     warnAboutMysqlMigration(construct, props)
   }
 
-  for (const mistake of findLikelyMistakes({ ...props, installation })) {
+  for (const mistake of findLikelyMistakes(props)) {
     warn(construct, mistake.id, mistake.message)
   }
   if (props.source === undefined) {

@@ -228,8 +228,7 @@ test('a copied database sends no old events after running the discard command fr
   expect(await account.outbox(...command.split(' '))).toMatchObject({ code: 0 })
 
   const stack = team.newStack()
-  await createDeployStep({ ...staging, takeOverFrom: FIRST })(team, stack)
-  expect(stack.log).toContain('source is not set, so messages have the source')
+  await createDeployStep({ ...staging, takeOverFrom: FIRST, source: staging.installation })(team, stack)
 
   await account.write('a', 0)
   await stack.invoke('relay')

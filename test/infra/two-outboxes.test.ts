@@ -215,15 +215,15 @@ describe('the installation name', () => {
     expect(getWarningIds(stack).includes('installationSharedByStages')).toBe(isShared)
   })
 
-  it.each([
-    ['a warning if takeOverFrom changes the default event source', { takeOverFrom: 'orders' }, true],
-    ['no warning if takeOverFrom is combined with a source', { takeOverFrom: 'orders', source: 'orders' }, false],
-    ['no warning if takeOverFrom equals the installation name', { takeOverFrom: 'shop_outbox' }, false],
-  ])('synthesis emits %s', (_, props, isChanged) => {
-    const stack = otherStack()
-    addOutbox(stack, 'Outbox', props)
+  it('can only change in a takeover if source is set', () => {
+    expect(() => addOutbox(otherStack(), 'Outbox', { takeOverFrom: 'orders' })).toThrow(
+      /^source is missing, but a takeover requires it .* which is "orders" if/,
+    )
+    expect(() => addOutbox(otherStack(), 'Outbox', { takeOverFrom: 'orders', source: 'orders' })).not.toThrow()
+  })
 
-    expect(getWarningIds(stack).includes('takeoverChangesSource')).toBe(isChanged)
+  it('can be confirmed using takeOverFrom without source', () => {
+    expect(() => addOutbox(otherStack(), 'Outbox', { takeOverFrom: 'shop_outbox' })).not.toThrow()
   })
 
   it('is reported as the default message source unless source is set', () => {

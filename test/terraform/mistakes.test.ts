@@ -94,6 +94,8 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'The event types in alarm_consumers must take at most 56000 bytes in the database, so list fewer.',
   ],
   short_retention: [{ alarm_consumers: { stock: ['Placed'] }, retention_days: 2 }],
+  takeover: [{ take_over_from: 'previous' }, 'event_source is missing, but a takeover requires it'],
+  takeover_of_itself: [{ take_over_from: minimal.installation }],
   no_routes: [{ destinations: { orders, audit: orders } }, 'routes is missing. With multiple destinations'],
   properties: [
     {

@@ -377,10 +377,10 @@ export async function describeHosting(engine: EngineName): Promise<void> {
   })
 
   it('outbox migrate changes the installation name if the configuration file sets takeOverFrom', async () => {
-    onTestFinished(async () => migrate(ownerUrl, await writeConfigOption({ takeOverFrom: 'store' })))
+    onTestFinished(async () => migrate(ownerUrl, await writeConfigOption({ takeOverFrom: 'store', source: 'shop' })))
     const { out } = await outbox(
       ownerUrl,
-      `migrate ${await writeConfigOption({ installation: 'store', takeOverFrom: 'shop' })}`,
+      `migrate ${await writeConfigOption({ installation: 'store', takeOverFrom: 'shop', source: 'shop' })}`,
     )
     expect(out).toContain('installation: store\n')
   })

@@ -73,6 +73,14 @@ describe("the CLI's database connection", () => {
     )
   })
 
+  it("rejects --take-over-from if the configuration file's source would change", () => {
+    const read = (file: string) => () =>
+      readDeploymentFile(`examples/config/${file}`, { takeOverFrom: 'previous' }, fakeTerminal())
+
+    expect(read('minimal.json')).toThrow('source is missing, but a takeover requires it')
+    expect(read('mysql.json')).not.toThrow()
+  })
+
   it('accepts a MySQL URL without a database if the configuration file specifies one', () => {
     const flags = { databaseUrl: 'mysql://relay@127.0.0.1', timeout: 60 }
     const { outbox } = readDeploymentFile('examples/config/mysql.json', flags, fakeTerminal())

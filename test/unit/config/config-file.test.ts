@@ -22,6 +22,16 @@ function read(contents: string | Buffer): { readonly config: PartialConfig; read
   return { config: useConfigFile(file, parsePartialConfig, (line) => warnings.push(line.slice(file.length))), warnings }
 }
 
+describe('takeOverFrom in a configuration file', () => {
+  it('requires source', () => {
+    expect(() => parsePartialConfig({ installation: 'orders', takeOverFrom: 'shop' })).toThrow('source is missing')
+  })
+
+  it.each([{ takeOverFrom: 'shop', source: 'shop' }, { takeOverFrom: 'orders' }])('is accepted in %j', (config) => {
+    expect(parsePartialConfig({ installation: 'orders', ...config })).toMatchObject(config)
+  })
+})
+
 describe('loading a configuration file', () => {
   const config = { source: 'https://example.com/*shop*/', routes: [{ eventType: 'Größe📦*', to: 'bus' }] }
   const clean = JSON.stringify(config, null, 2)
