@@ -5,7 +5,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { GetCallerIdentityCommand, type STSClient } from '@aws-sdk/client-sts'
 import { root } from '../build.mjs'
-import { defaultVersions } from '../../src/config/file/engine.js'
+import { requireEngineVersion } from '../../src/config/file/engine.js'
 import { parseStackConfig } from '../../src/config/file/parse.js'
 
 export const DATABASE = 'shop'
@@ -80,5 +80,5 @@ To proceed, run:
 /** Uses the trial's version so that users can replace a withdrawn version by editing the trial's file. */
 function readEngineVersion(): string {
   const trial = parseStackConfig(JSON.parse(readFileSync(path.join(root, 'examples/config/trial-lts.json'), 'utf8')))
-  return trial.cluster.create?.engineVersion ?? defaultVersions['aurora-postgresql']
+  return requireEngineVersion('aurora-postgresql', trial.cluster.create?.engineVersion)
 }

@@ -111,7 +111,7 @@ describe('npx cdk synth', () => {
     { timeout: 300_000 },
     async () => {
       const file = path.join(folder, 'on-demand.json')
-      const cluster = { create: { minCapacity: 0 }, database: 'shop' }
+      const cluster = { create: { engineVersion: '17.7', minCapacity: 0 }, database: 'shop' }
       const destinations = { work: { type: 'sqs', create: {} } }
       writeFileSync(file, JSON.stringify({ installation: 'shop', profile: 'on-demand', cluster, destinations }))
 

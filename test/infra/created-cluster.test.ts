@@ -14,7 +14,7 @@ import {
 const synthesizeCluster = (
   create: Readonly<Record<string, unknown>> = {},
   configChanges: Readonly<Record<string, unknown>> = {},
-) => exampleTemplate({ cluster: { create, database: 'orders' }, ...configChanges })
+) => exampleTemplate({ cluster: { create: { engineVersion: '17.9', ...create }, database: 'orders' }, ...configChanges })
 
 const getCluster = (template: Template) => resource(template, 'AWS::RDS::DBCluster', 'DatabaseCluster')
 
@@ -110,7 +110,7 @@ describe('a cluster that the stack creates', () => {
   })
 
   it('does not enable termination protection on the stack', () => {
-    expect(exampleStack({ cluster: { create: {}, database: 'orders' } }).terminationProtection).toBe(false)
+    expect(exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'orders' } }).terminationProtection).toBe(false)
   })
 
   it('has an RDS-managed master secret that the migration can read', () => {
@@ -159,17 +159,12 @@ describe('a cluster that the stack creates', () => {
 
 describe('the engine version of a cluster that the stack creates', () => {
   it.each([
-    [{ engine: 'aurora-postgresql' }, [/PostgreSQL 17\.9.* September 30, 2027.* "17\.7"/]],
-    [{ engine: 'aurora-mysql' }, [/MySQL 3\.12\.0.* February 17, 2027.* "8\.0\.mysql_aurora\.3\.10\.6"/]],
-    [{ engine: 'aurora-postgresql', engineVersion: '17.7' }, []],
-    [{ engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.10.6' }, []],
-  ])('gets an end-of-support notice only if it is the default: %j', (create, patterns) => {
-    const stack = exampleStack({ cluster: { create, database: 'orders' } })
-
-    const notices = Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('Support for'))
-
-    expect(notices.map(({ entry }) => entry.data)).toEqual(
-      patterns.map((pattern) => expect.stringMatching(pattern) as string),
+    [{}, '17.9', '17.7'],
+    [{ engine: 'aurora-mysql' }, '8.0.mysql_aurora.3.12.0', '8.0.mysql_aurora.3.10.6'],
+  ])('is required with %j, and the error suggests %s and %s', (create, formerDefault, longTermSupport) => {
+    expect(() => exampleStack({ cluster: { create, database: 'orders' } })).toThrow(
+      `cluster.create.engineVersion is missing. If this stack has already created its cluster, set it to "${formerDefault}", ` +
+        `the former default, which leaves the cluster unchanged. For a new cluster, set it to "${longTermSupport}"`,
     )
   })
 
@@ -190,7 +185,7 @@ describe('the engine version of a cluster that the stack creates', () => {
 
 describe('a MySQL cluster that the stack creates', () => {
   const synthesizeMysqlCluster = (create: Readonly<Record<string, unknown>> = {}) =>
-    synthesizeCluster({ engine: 'aurora-mysql', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
+    synthesizeCluster({ engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.12.0', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
 
   it('defaults to encryption, deletion protection and the Data API, with auto-pause if minCapacity is 0', () => {
     expect(getCluster(synthesizeMysqlCluster()).Properties).toMatchObject({
@@ -246,7 +241,7 @@ describe('the network of a cluster that the stack creates', () => {
   it('can be subnets of an existing VPC, without a lookup', () => {
     const subnetIds = ['subnet-0123456789abcdef0', 'subnet-0123456789abcdef1', 'subnet-0123456789abcdef2']
     const stack = exampleStack({
-      cluster: { create: { network: { vpcId: 'vpc-0123456789abcdef0', subnetIds } }, database: 'orders' },
+      cluster: { create: { engineVersion: '17.9', network: { vpcId: 'vpc-0123456789abcdef0', subnetIds } }, database: 'orders' },
     })
     expect(Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('subnet'))).toEqual([])
 
@@ -259,7 +254,7 @@ describe('the network of a cluster that the stack creates', () => {
 
   it('needs no CDK context lookup, even if the account and region are known', () => {
     const app = temporaryApp()
-    const config = parseStackConfig({ ...exampleConfig(), cluster: { create: {}, database: 'orders' } })
+    const config = parseStackConfig({ ...exampleConfig(), cluster: { create: { engineVersion: '17.9' }, database: 'orders' } })
     const env = { account: '111122223333', region: 'eu-central-1' }
     new OutboxRelayStack(app, 'outbox-relay-orders', { config, env })
 

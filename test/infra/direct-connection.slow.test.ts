@@ -137,7 +137,7 @@ describe('a direct database connection', () => {
   })
 
   it('is used only by the migrate function if connection is "direct-migration"', () => {
-    const cluster = { database: 'shop', create: { engine: 'aurora-mysql' } }
+    const cluster = { database: 'shop', create: { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.10.6' } }
     const stack = exampleStack({ cluster, connection: 'direct-migration' })
     const template = lintedTemplate(stack, 'migration')
 
@@ -157,7 +157,7 @@ describe('a direct database connection', () => {
   })
 
   it('gives the relay a postgres:// URL for a cluster that the stack creates', () => {
-    const stack = exampleStack({ cluster: { create: {}, database: 'shop' }, connection: 'direct', tracing: 'on' })
+    const stack = exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'shop' }, connection: 'direct', tracing: 'on' })
     expect(getDatabaseUrl(lintedTemplate(stack, 'new-cluster'), 'Relay')).toContain('postgres://')
   })
 
@@ -405,11 +405,11 @@ describe('invalid direct connections', () => {
     [
       'both cluster.endpoint and cluster.create',
       'has both endpoint',
-      { cluster: { create: {}, endpoint, database: 'shop' } },
+      { cluster: { create: { engineVersion: '17.9' }, endpoint, database: 'shop' } },
     ],
   ])('synthesis rejects a configuration file with %s', (_, message, changes) => {
     expect(() =>
-      exampleStack({ cluster: { create: {}, database: 'shop' }, connection: 'direct-migration', ...changes }),
+      exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'shop' }, connection: 'direct-migration', ...changes }),
     ).toThrow(message)
   })
 })

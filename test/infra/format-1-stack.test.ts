@@ -8,7 +8,7 @@ import { getFunctionEnvironment, resource, getResourcesByType, temporaryApp } fr
 
 const buildConfig = (naming?: string): object => ({
   installation: 'orders',
-  cluster: { create: {}, database: 'orders' },
+  cluster: { create: { engineVersion: '17.9' }, database: 'orders' },
   canary: 'on',
   destinations: {
     bus: { type: 'eventbridge', create: naming === undefined ? {} : { naming } },

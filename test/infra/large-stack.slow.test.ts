@@ -30,7 +30,7 @@ const countBytes = (value: unknown): number =>
 
 const fullConfig = {
   routes: manyRoutes(),
-  cluster: { create: {}, database: 'orders' },
+  cluster: { create: { engineVersion: '17.9' }, database: 'orders' },
   relays: 8,
   canary: 'on',
   dashboard: 'on',

@@ -10,7 +10,7 @@ const network = { vpcId: 'vpc-0123456789abcdef0', subnetIds: ['subnet-0123456789
 
 it.each([
   [FUNCTIONS, { network }],
-  [CLUSTER, { cluster: { create: {}, database: 'orders' } }],
+  [CLUSTER, { cluster: { create: { engineVersion: '17.9' }, database: 'orders' } }],
 ])('the CDK security group description "%s" is unchanged from earlier releases', (description, config) => {
   const groups = Object.values(getResourcesByType(exampleTemplate(config), 'AWS::EC2::SecurityGroup'))
   expect(groups.map(({ Properties }) => Properties.GroupDescription)).toEqual([description])

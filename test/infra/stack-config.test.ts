@@ -62,7 +62,7 @@ describe("the stack's configuration", () => {
 
   it('sets the permissions boundary on every role', () => {
     const permissionsBoundaryArn = 'arn:aws:iam::111122223333:policy/developers'
-    const cluster = { create: {}, database: 'orders' }
+    const cluster = { create: { engineVersion: '17.9' }, database: 'orders' }
     const template = exampleTemplate({
       permissionsBoundaryArn,
       cluster,
@@ -78,7 +78,7 @@ describe("the stack's configuration", () => {
   })
 
   it('sets the tags on every function, role, cluster, log group and queue', () => {
-    const cluster = { create: {}, database: 'orders' }
+    const cluster = { create: { engineVersion: '17.9' }, database: 'orders' }
     const template = exampleTemplate({ tags: { team: 'orders', 'cost-centre': '42' }, cluster })
     const expectedProperties = {
       Tags: Match.arrayWith([

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { arn, keyArn, property, subnetId, vpcId } from '../../destinations/shared/config-property.js'
 import { databaseSettings } from '../settings.js'
-import { clusterEngines, defaultVersions } from './engine.js'
+import { clusterEngines } from './engine.js'
 import { endpointSchema, proxySchema } from './network.js'
 
 /** Default settings for a new cluster. */
@@ -40,7 +40,7 @@ const createdCluster = z.strictObject({
   engineVersion: property(
     z.string(),
     'The engine version. Increasing it [upgrades the cluster](constructs.md#upgrade-the-cluster)',
-    clusterEngines.map((engine) => defaultVersions[engine]).join(' or '),
+    'required to deploy',
     'a version that supports the Data API and auto-pause, such as 17.7 or 8.0.mysql_aurora.3.10.6',
   ),
   deletionProtection: property(

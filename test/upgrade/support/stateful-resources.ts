@@ -56,7 +56,7 @@ const destinations = {
 const CONFIGURATIONS = [
   {
     installation: 'new_postgres',
-    cluster: { create: {}, database: 'shop' },
+    cluster: { create: { engineVersion: '17.9' }, database: 'shop' },
     destinations,
     routes: [{ eventType: '*', to: Object.keys(destinations) }],
     canary: 'on',
@@ -66,6 +66,7 @@ const CONFIGURATIONS = [
     cluster: {
       create: {
         engine: 'aurora-mysql',
+        engineVersion: '8.0.mysql_aurora.3.12.0',
         keyArn: 'arn:aws:kms:eu-central-1:111122223333:key/storage',
         network: { vpcId: 'vpc-0123abcd', subnetIds: ['subnet-0123abcd', 'subnet-4567abcd'] },
       },
