@@ -10,6 +10,7 @@ import { clusterSchema } from '../../src/config/file/cluster.js'
 import { maxInstallationCharacters } from '../../src/config/file/engine.js'
 import { endpointSchema } from '../../src/config/file/network.js'
 import { tuningNames } from '../../src/config/relay-tuning.js'
+import { MAX_DESTINATIONS, MAX_ROUTES } from '../../src/config/routing.js'
 import { databaseSettings, relaySettings } from '../../src/config/settings.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { type DestinationType, destinationTypes, getDestinationKind } from '../../src/destinations/kinds.js'
@@ -34,6 +35,8 @@ export function buildDefinitionsBlock(): string {
       default_max_helpers: relaySettings.maxHelpers.default,
       drain_ticks: Array.from({ length: 60 }, (_, index) => index + 1).filter(isDrainTick),
       host_pattern: toRule(endpointSchema.shape.host).pattern,
+      max_destinations: MAX_DESTINATIONS,
+      max_routes: MAX_ROUTES,
       min_replay_seconds: MIN_REPLAY_SECONDS,
       route_properties: Object.keys(routesSchema.element.shape),
     },

@@ -521,3 +521,12 @@ describe('localConfig', () => {
     })
   })
 })
+
+it("synthesis fails if a consumer's types exceed the route limit, which only the migration would report", () => {
+  const routes = Array.from({ length: 999 }, (_, index) => ({ eventType: `Type${index}`, to: 'bus' }))
+  const { add, synthesize } = createShop(() => ({ routes }))
+
+  add('stock', { events: ['Placed', 'Canceled'] })
+
+  expect(synthesize).toThrow('for a total of 2 destinations and 1001 routes. The limits are 100 and 1000.')
+})

@@ -96,6 +96,14 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
   short_retention: [{ alarm_consumers: { stock: ['Placed'] }, retention_days: 2 }],
   takeover: [{ take_over_from: 'previous' }, 'event_source is missing, but a takeover requires it'],
   takeover_of_itself: [{ take_over_from: minimal.installation }],
+  limits: [
+    {
+      destinations: Object.fromEntries(Array.from({ length: 101 }, (_, index) => [`q${index}`, orders])),
+      routes: Array.from({ length: 1001 }, (_, index) => ({ eventType: `Type${index}`, to: 'q0' })),
+    },
+    'destinations has 101 entries, which exceeds the limit of 100.',
+    'routes has 1001 entries, which exceeds the limit of 1000.',
+  ],
   no_routes: [{ destinations: { orders, audit: orders } }, 'routes is missing. With multiple destinations'],
   properties: [
     {

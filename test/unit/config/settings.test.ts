@@ -108,6 +108,18 @@ describe('routing', () => {
     )
   })
 
+  it('accepts 100 destinations and 1,000 routes, and no more', () => {
+    const names = Array.from({ length: 100 }, (_, index) => `queue${index}`)
+    const routes = Array.from({ length: 1000 }, (_, index) => ({ eventType: `Type${index}`, to: 'queue0' }))
+
+    expect(routing(names, routes).routes).toHaveLength(1000)
+    expect(() => routing([...names, 'bus'], routes)).toThrow('destinations has 101 entries, which exceeds the limit of 100.')
+    // The extra route never applies, so this also shows that the routes aren't compared first.
+    expect(() => routing(names, [...routes, { eventType: 'Type0', to: 'queue1' }])).toThrow(
+      'routes has 1001 entries, which exceeds the limit of 1000.',
+    )
+  })
+
   it('rejects a route that follows a catch-all route', () => {
     expect(() => routing(['bus', 'orders'], [{ eventType: '*', to: 'bus' }, route])).toThrow(
       'routes[1] can never match because routes[0] matches all events ("*"). Move the catch-all route to the end',
