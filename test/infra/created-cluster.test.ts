@@ -14,7 +14,8 @@ import {
 const synthesizeCluster = (
   create: Readonly<Record<string, unknown>> = {},
   configChanges: Readonly<Record<string, unknown>> = {},
-) => exampleTemplate({ cluster: { create: { engineVersion: '17.9', ...create }, database: 'orders' }, ...configChanges })
+) =>
+  exampleTemplate({ cluster: { create: { engineVersion: '17.9', ...create }, database: 'orders' }, ...configChanges })
 
 const getCluster = (template: Template) => resource(template, 'AWS::RDS::DBCluster', 'DatabaseCluster')
 
@@ -110,7 +111,9 @@ describe('a cluster that the stack creates', () => {
   })
 
   it('does not enable termination protection on the stack', () => {
-    expect(exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'orders' } }).terminationProtection).toBe(false)
+    expect(
+      exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'orders' } }).terminationProtection,
+    ).toBe(false)
   })
 
   it('has an RDS-managed master secret that the migration can read', () => {
@@ -185,7 +188,10 @@ describe('the engine version of a cluster that the stack creates', () => {
 
 describe('a MySQL cluster that the stack creates', () => {
   const synthesizeMysqlCluster = (create: Readonly<Record<string, unknown>> = {}) =>
-    synthesizeCluster({ engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.12.0', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
+    synthesizeCluster(
+      { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.12.0', minCapacity: 0, ...create },
+      { profile: 'drain', alarms: {} },
+    )
 
   it('defaults to encryption, deletion protection and the Data API, with auto-pause if minCapacity is 0', () => {
     expect(getCluster(synthesizeMysqlCluster()).Properties).toMatchObject({
@@ -241,7 +247,10 @@ describe('the network of a cluster that the stack creates', () => {
   it('can be subnets of an existing VPC, without a lookup', () => {
     const subnetIds = ['subnet-0123456789abcdef0', 'subnet-0123456789abcdef1', 'subnet-0123456789abcdef2']
     const stack = exampleStack({
-      cluster: { create: { engineVersion: '17.9', network: { vpcId: 'vpc-0123456789abcdef0', subnetIds } }, database: 'orders' },
+      cluster: {
+        create: { engineVersion: '17.9', network: { vpcId: 'vpc-0123456789abcdef0', subnetIds } },
+        database: 'orders',
+      },
     })
     expect(Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('subnet'))).toEqual([])
 
@@ -254,7 +263,10 @@ describe('the network of a cluster that the stack creates', () => {
 
   it('needs no CDK context lookup, even if the account and region are known', () => {
     const app = temporaryApp()
-    const config = parseStackConfig({ ...exampleConfig(), cluster: { create: { engineVersion: '17.9' }, database: 'orders' } })
+    const config = parseStackConfig({
+      ...exampleConfig(),
+      cluster: { create: { engineVersion: '17.9' }, database: 'orders' },
+    })
     const env = { account: '111122223333', region: 'eu-central-1' }
     new OutboxRelayStack(app, 'outbox-relay-orders', { config, env })
 

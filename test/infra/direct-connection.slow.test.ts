@@ -157,7 +157,11 @@ describe('a direct database connection', () => {
   })
 
   it('gives the relay a postgres:// URL for a cluster that the stack creates', () => {
-    const stack = exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'shop' }, connection: 'direct', tracing: 'on' })
+    const stack = exampleStack({
+      cluster: { create: { engineVersion: '17.9' }, database: 'shop' },
+      connection: 'direct',
+      tracing: 'on',
+    })
     expect(getDatabaseUrl(lintedTemplate(stack, 'new-cluster'), 'Relay')).toContain('postgres://')
   })
 
@@ -409,7 +413,11 @@ describe('invalid direct connections', () => {
     ],
   ])('synthesis rejects a configuration file with %s', (_, message, changes) => {
     expect(() =>
-      exampleStack({ cluster: { create: { engineVersion: '17.9' }, database: 'shop' }, connection: 'direct-migration', ...changes }),
+      exampleStack({
+        cluster: { create: { engineVersion: '17.9' }, database: 'shop' },
+        connection: 'direct-migration',
+        ...changes,
+      }),
     ).toThrow(message)
   })
 })

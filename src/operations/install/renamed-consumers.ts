@@ -43,7 +43,8 @@ export async function checkNoConsumerRenamed(
   for (const { name, configured, target } of recorded) {
     const losesQueue = configured && !routing.destinations.includes(name) && !keptTargets.includes(target ?? '')
     const types = stored.consumers.find((consumer) => consumer.name === name)?.types ?? []
-    const [successor] = newConsumers.find(([, newTypes]) => types.some((type) => newTypes.includes(type.eventType))) ?? []
+    const [successor] =
+      newConsumers.find(([, newTypes]) => types.some((type) => newTypes.includes(type.eventType))) ?? []
 
     if (losesQueue && successor !== undefined && (await hasConsumerHistory(database, schema, name, context))) {
       throw new ConfigurationError(

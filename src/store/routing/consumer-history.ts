@@ -1,3 +1,4 @@
+import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { resolveEngine } from '../engine.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
@@ -35,7 +36,7 @@ export async function hasConsumerHistory(
   }
   return hasRow('inbox_events', 's.consumer = :name').catch((error: unknown) => {
     // Another user may own the inbox. Without receipts, no replay can repeat the events that it has recorded.
-    if (isPermissionDenied(error)) {
+    if (error instanceof SqlError && isPermissionDenied(error)) {
       return false
     }
     throw error

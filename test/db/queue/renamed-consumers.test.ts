@@ -110,7 +110,11 @@ describe('a used consumer can be replaced', () => {
 
   test.each<[string, string, Changes]>([
     ['by a consumer for other types', 'Paid', {}],
-    ['by a name for the same queue', 'Placed', { targets: { inventory: 'arn:aws:sqs:eu-central-1:111122223333:stock' } }],
+    [
+      'by a name for the same queue',
+      'Placed',
+      { targets: { inventory: 'arn:aws:sqs:eu-central-1:111122223333:stock' } },
+    ],
     ['in a rollback', 'Placed', { isInEffect: true }],
     ['in a takeover', 'Placed', { installation: 'store', takeOverFrom: 'shop' }],
   ])('%s', async (_, type, changes) => {

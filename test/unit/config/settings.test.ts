@@ -113,7 +113,9 @@ describe('routing', () => {
     const routes = Array.from({ length: 1000 }, (_, index) => ({ eventType: `Type${index}`, to: 'queue0' }))
 
     expect(routing(names, routes).routes).toHaveLength(1000)
-    expect(() => routing([...names, 'bus'], routes)).toThrow('destinations has 101 entries, which exceeds the limit of 100.')
+    expect(() => routing([...names, 'bus'], routes)).toThrow(
+      'destinations has 101 entries, which exceeds the limit of 100.',
+    )
     // The extra route never applies, so this also shows that the routes aren't compared first.
     expect(() => routing(names, [...routes, { eventType: 'Type0', to: 'queue1' }])).toThrow(
       'routes has 1001 entries, which exceeds the limit of 1000.',
