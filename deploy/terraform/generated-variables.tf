@@ -12,7 +12,7 @@ variable "installation" {
 }
 
 variable "take_over_from" {
-  description = "The installation to take over the outbox from. Requires `source`. Remove this setting after the takeover. Default: none."
+  description = "The installation to take over the outbox from. Remove this setting after the takeover. Default: none."
   type        = string
   default     = null
 
