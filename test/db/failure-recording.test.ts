@@ -84,7 +84,7 @@ describe.for(drivers)('a failure with $name', (driver) => {
     await deliver((tx) => driver.send(tx, `INSERT INTO customers VALUES ('${SECRET}')`))
 
     const [failure] = await readFailures()
-    expect(failure?.['error_code']).toBe(isMysql ? 'SqlError:23000' : 'SqlError:23505')
+    expect(failure?.['error_code']).toBe(isMysql ? 'SqlError:1062' : 'SqlError:23505')
     expect(failure?.['message']).toContain('one_email')
     expect(JSON.stringify(failure)).not.toContain('example.com')
   })
@@ -98,8 +98,8 @@ describe.for(drivers)('a failure with $name', (driver) => {
   })
 
   it('is recorded while a handler that timed out is still running', async () => {
-    const hanging = Promise.withResolvers<void>()
-    onTestFinished(() => hanging.resolve())
+    const hanging = Promise.withResolvers<null>()
+    onTestFinished(() => hanging.resolve(null))
     // Only the handler's limit is short, so that a slow machine has enough time to record the failure.
     const getRemainingTimeInMillis = vi.fn(() => 60_000).mockReturnValueOnce(1_200)
 

@@ -133,7 +133,7 @@ describe.runIf(!isMysql).for(directDrivers)("if the inbox's own commit fails wit
         await driver.send(tx, sql)
       }
     })
-    await expect(delivery).rejects.toThrow()
+    await expect(delivery).rejects.toThrow(/duplicate key|commit/)
   }
   const FAIL_AT_COMMIT = [
     'CREATE TEMPORARY TABLE twice (n integer UNIQUE DEFERRABLE INITIALLY DEFERRED)',

@@ -55,7 +55,8 @@ export function findDatabaseCodes(error: unknown): DatabaseCodes {
 
   // Node.js has five-letter codes too, such as EPIPE, so `code` alone doesn't identify PostgreSQL.
   const isFromPostgres = 'severity' in fields || POSTGREST_MEMBERS.every((member) => member in fields)
-  return toCodes(sqlState ?? (isFromPostgres ? code : undefined), errorNumber ?? errno)
+  const codes = toCodes(sqlState ?? (isFromPostgres ? code : undefined), errorNumber ?? errno)
+  return codes.sqlState === undefined ? {} : codes
 }
 
 function toCodes(state: unknown, number?: unknown): DatabaseCodes {
@@ -91,7 +92,8 @@ export function formatDatabaseError(error: unknown): string {
 /** Returns the message without what a library added to it, as far as possible. */
 function findServerText(fields: Fields): string {
   const { sqlMessage, message, cause } = fields
-  const text = Reflect.get(fields, SERVER_TEXT) ?? sqlMessage ?? toFields(cause)['originalMessage'] ?? message
+  const dataApiText: unknown = Reflect.get(fields, SERVER_TEXT)
+  const text = dataApiText ?? sqlMessage ?? toFields(cause)['originalMessage'] ?? message
   // Knex puts its statement first, and the Data API surrounds the text with a severity and details.
   return String(text)
     .replace(/^.* - (?=[a-z])/s, (prefix) => (LEADING_STATEMENT.test(prefix) ? '' : prefix))

@@ -63,17 +63,23 @@ function listRelevantCauses(error: Error): readonly Error[] {
   return toFields(error)['code'] === 'RecordLocked' ? [error] : listCauses(error)
 }
 
-/** A database error gets the same code with every library. */
+/** A database error gets the same code with every library. MySQL's SQLSTATEs are too broad, so use its number. */
 function formatCode(error: Error): string {
-  const { sqlState } = findDatabaseCodes(error)
-  if (sqlState !== undefined) {
-    return `SqlError:${sqlState}`
+  const { sqlState, errorNumber } = findDatabaseCodes(error)
+  const databaseCode = errorNumber ?? sqlState
+  if (databaseCode !== undefined) {
+    return `SqlError:${databaseCode}`
   }
 
-  const detail = error instanceof SqlError ? error.errorName : toFields(error)['code']
-  const isOwnError = error instanceof OutboxError && !(error instanceof SqlError)
-  const parts = isOwnError ? [] : [toIdentifier(getErrorName(error)) ?? 'Error']
-  return [...parts, toIdentifier(detail)].filter((part) => part !== undefined).join(':') || 'Error'
+  const name = toIdentifier(getErrorName(error)) ?? 'Error'
+  const detail = toIdentifier(error instanceof SqlError ? error.errorName : toFields(error)['code'])
+  if (detail === undefined) {
+    return name
+  }
+
+  // Check the name too because the inbox might come from another copy of this package.
+  const isOwnError = name === 'OutboxError' || (error instanceof OutboxError && !(error instanceof SqlError))
+  return isOwnError ? detail : `${name}:${detail}`
 }
 
 const toIdentifier = (value: unknown): string | undefined =>

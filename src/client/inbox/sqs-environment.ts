@@ -13,7 +13,7 @@ const MAX_RECEIVE_COUNT_VARIABLE = 'OUTBOX_MAX_RECEIVE_COUNT'
 
 /** Returns the `maxReceiveCount` of each local consumer's queue, by ARN. One variable can't describe them all. */
 export const getLocalMaxReceiveCounts = (): Map<string | undefined, number> =>
-  processWide('local-max-receive-counts', () => new Map())
+  processWide('local-max-receive-counts', () => new Map<string | undefined, number>())
 
 /** Returns the name that `addConsumer` gave to the function's consumer. */
 export function findDeployedName(context: unknown): string | undefined {

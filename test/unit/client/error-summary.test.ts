@@ -33,6 +33,9 @@ describe("an error's code", () => {
     ['PartlyHandled', new OutboxError('PartlyHandled', 'x')],
     ['RecordLocked', new OutboxError('RecordLocked', 'x', { cause: new Error('lock timeout') })],
     ['SqlError:ThrottlingException', new SqlError('not-executed', 'x', { errorName: 'ThrottlingException' })],
+    ['Error', createError('x', { errno: 2 })],
+    ['HandlerTimedOut', createError('from another copy', { name: 'OutboxError', code: 'HandlerTimedOut' })],
+    ['SqlError:1213', createError('Deadlock found', { sqlState: '40001', errno: 1213 })],
     ['SqlError:40P01', createError('deadlock detected', { severity: 'ERROR', code: '40P01' })],
   ])('is %s for %o', (code, error) => {
     expect(summarizeError(error).code).toBe(code)

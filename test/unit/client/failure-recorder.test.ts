@@ -32,7 +32,7 @@ function createAutocommittingInbox(): Inbox<unknown> {
     execute: ({ parameters }: { parameters: { failure: string } }) => callRoutine(parameters.failure),
   }
   const inbox = createDataApiInbox({ consumer: 'stock', database: database as never })
-  return { ...inbox, handle: async (_, effect) => ({ handled: true, value: await effect({}) }) } as Inbox<unknown>
+  return { ...inbox, handle: async (_, effect) => ({ handled: true, value: await effect({}) }) }
 }
 
 const createRecord = (fields: object = {}, attempt = '1') => ({
@@ -136,7 +136,7 @@ describe.for([
 })
 
 it("a message waits for an abandoned recording's only connection before it starts its transaction", async () => {
-  const response = Promise.withResolvers<void>()
+  const response = Promise.withResolvers<object>()
   recordFailure.mockReturnValue(response.promise)
   const effect = vi.fn(() => Promise.resolve())
   // A standalone connection can't be closed, so its transaction stays open until the statement returns.
@@ -153,7 +153,7 @@ it("a message waits for an abandoned recording's only connection before it start
   expect(recordFailure).toHaveBeenCalledOnce()
   expect(effect).not.toHaveBeenCalled()
 
-  response.resolve()
+  response.resolve({})
   expect(await delivery).toEqual(FAILED_BATCH)
   expect(effect).toHaveBeenCalledOnce()
 })
