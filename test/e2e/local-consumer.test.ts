@@ -131,6 +131,25 @@ test('a restarted FIFO consumer applies its new filter and blocks a group until 
   expect(stderrSpy).toHaveBeenCalledWith(expect.stringContaining(`will move to ${QueueUrl}`))
 })
 
+test("consumers in one process record failures, and each gives up at its own queue's last receive", async () => {
+  const stderrSpy = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => stderrSpy.mockRestore())
+  const handlers = { Doomed: () => Promise.reject(new TypeError('no')) }
+  await consume({ name: 'hasty', from: 'bus', events: ['Doomed'], maxReceiveCount: 1 }, handlers)
+  await consume({ name: 'steady', from: 'bus', events: ['Doomed'], maxReceiveCount: 1_000 }, handlers)
+
+  await publish({ eventType: 'Doomed', payload: {} })
+
+  const sql = `SELECT consumer, gave_up, error_code FROM outbox.consumer_failures
+    WHERE consumer IN ('hasty', 'steady') ORDER BY consumer`
+  await expect
+    .poll(async () => (await database.execute({ sql, repeatable: true })).rows)
+    .toEqual([
+      { consumer: 'hasty', gave_up: true, error_code: 'TypeError' },
+      { consumer: 'steady', gave_up: false, error_code: 'TypeError' },
+    ])
+})
+
 test.for([
   ['standard', 'bus'],
   ['FIFO', 'ordered'],
@@ -167,6 +186,11 @@ test.for([
     expect(Messages?.map((message) => fromSqs(message).data as unknown)).toEqual([{ kind: 'permanent' }])
     expect(stderrSpy.mock.calls).toEqual([[expect.stringContaining('will move to')]])
     expect(warnSpy).not.toHaveBeenCalled()
+
+    // The receives after the permanent failure don't run the handler, but the last one must still be recorded.
+    const sql = `SELECT attempts, error_code FROM outbox.consumer_failures WHERE consumer = '${name}' AND gave_up`
+    const { rows } = await database.execute({ sql, repeatable: true })
+    expect(rows).toEqual([{ attempts: 13, error_code: 'NonRetryableError' }])
   },
 )
 
