@@ -7,8 +7,8 @@ const TOO_MANY_REQUESTS = 429
 const FIRST_SERVER_ERROR = 500
 
 /** Effect 3 marks its types with symbols, and Effect 4 with strings. */
-const hasEffectMark = (fields: Fields, type: string): boolean =>
-  `~effect/${type}` in fields || Symbol.for(`effect/${type}`) in fields
+const EFFECT_MARKS = [Symbol.for('effect/Effect'), '~effect/Effect']
+const FIBER_MARKS = [Symbol.for('effect/Fiber'), '~effect/Fiber']
 
 /** Throws if a handler's result means that its work failed or never ran. Nobody else reads that result. */
 export function checkHandlerResult(result: unknown): void {
@@ -76,7 +76,8 @@ function isFailedResult(fields: Fields): boolean {
 
 /** A successful result can be an Effect too, and so can an Option or a fiber that's already running. */
 function isUnrunEffect(fields: Fields): boolean {
-  if (!hasEffectMark(fields, 'Effect') || hasEffectMark(fields, 'Fiber')) {
+  const hasMark = (mark: PropertyKey) => mark in fields
+  if (!EFFECT_MARKS.some(hasMark) || FIBER_MARKS.some(hasMark)) {
     return false
   }
   return !['Success', 'Right', 'Some', 'None'].includes(fields['_tag'] as string)
@@ -84,10 +85,9 @@ function isUnrunEffect(fields: Fields): boolean {
 
 /** Another status can mean that the work is already done, such as 409 for a repeated request. */
 function isFailedResponse(fields: Fields): boolean {
-  if (getTypeTag(fields) !== 'Response') {
-    return false
-  }
-  return fields['status'] === TOO_MANY_REQUESTS || Number(fields['status']) >= FIRST_SERVER_ERROR
+  const { status } = fields
+  const isFailure = typeof status === 'number' && (status === TOO_MANY_REQUESTS || status >= FIRST_SERVER_ERROR)
+  return isFailure && getTypeTag(fields) === 'Response'
 }
 
 const createReturnedError = (description: string, cause: unknown): OutboxError =>
