@@ -83,7 +83,11 @@ export async function listAuditedEvents(
 }
 
 /** @throws ConfigurationError if a time is invalid or a time range is empty */
-async function resolveView(database: SqlDatabase, schema: string, { filter, times = {} }: View): Promise<ResolvedView> {
+export async function resolveView(
+  database: SqlDatabase,
+  schema: string,
+  { filter, times = {} }: View,
+): Promise<ResolvedView> {
   const nowMs = await readDatabaseNowMs(database)
   const resolvedTimes = Object.entries(times).map(([field, text]) => {
     const epochMs = parseTime(text, nowMs)

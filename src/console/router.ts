@@ -34,7 +34,7 @@ const securityHeaders = {
   'cross-origin-resource-policy': 'same-origin',
 }
 
-const writingCalls: ReadonlySet<CallName> = new Set(['act', 'erase', 'pause'])
+const writingCalls: ReadonlySet<CallName> = new Set(['act', 'erase', 'pause', 'discardForConsumer', 'retryConsumer'])
 
 /** Handles a request from the browser. If `signIn` is null, no authentication is required. */
 export async function serveConsole(

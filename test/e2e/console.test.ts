@@ -266,7 +266,7 @@ describe('a console without --write', () => {
     expect((await page.call('event', { id: randomUUID() })).answer).toBeNull()
     expect((await page.call('acts', { limit: 10 })).answer).toEqual([])
 
-    expect((await page.call('payload', { id })).answer).toEqual({ payload: '{}' })
+    expect((await page.call('payload', { id })).answer).toEqual({ payload: '{}', errorMessages: [] })
     expect((await page.call('acts', { limit: 10 })).answer).toMatchObject([{ actor: ann, events: 1 }])
   })
 })

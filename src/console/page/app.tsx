@@ -6,6 +6,9 @@ import { PauseDrawer } from './action/pause-drawer.js'
 import { AuditLogPage } from './audit-log-page.js'
 import { useAddress, type Address } from './shared/address.js'
 import { AuditedEventsPage } from './audited-events-page.js'
+import { ConsumerPage } from './consumer/consumer-page.js'
+import { DiscardDrawer } from './consumer/discard-drawer.js'
+import { RetryDrawer } from './consumer/retry-drawer.js'
 import { ErasePage } from './erase-page.js'
 import { escapeRenderedText } from './escape-text.js'
 import { EventPage } from './event-page.js'
@@ -14,7 +17,7 @@ import { Header } from './header.js'
 import { KeyPage } from './key-page.js'
 import { buildHeadline } from './headline.js'
 import { OverviewPage } from './overview-page.js'
-import { OutboxContext, type Shown } from './shared/outbox.js'
+import { type ConsumerIntent, OutboxContext, type Shown } from './shared/outbox.js'
 import { useQuery, type QueryResult } from './shared/use-query.js'
 import { usePollingState } from './shared/polling.js'
 import { keepFocus, keepScrollPosition } from './shared/position.js'
@@ -23,6 +26,7 @@ import { formatCountWithNoun } from './shared/format.js'
 function App() {
   const address = useAddress()
   const [planned, setPlanned] = useState<{ readonly intent: ActionIntent; readonly shown: Shown } | null>(null)
+  const [consumerIntent, planForConsumer] = useState<ConsumerIntent | null>(null)
   const isOverview = address.page === ''
   // Poll frequently only on the overview. Other pages just use the outbox and destination names, which rarely change.
   const now = useQuery('now', request, isOverview ? 10 : null)
@@ -34,10 +38,13 @@ function App() {
   })
 
   const plan = (intent: ActionIntent, shown: Shown = {}) => setPlanned({ intent, shown })
-  const close = () => setPlanned(null)
+  const close = () => {
+    setPlanned(null)
+    planForConsumer(null)
+  }
 
   return (
-    <OutboxContext.Provider value={{ now: answer, plan }}>
+    <OutboxContext.Provider value={{ now: answer, plan, planForConsumer }}>
       <Header page={address.page} />
       <main id="page" tabIndex={-1}>
         {renderPage(address, now)}
@@ -49,6 +56,8 @@ function App() {
         ) : (
           <Drawer intent={planned.intent} shown={planned.shown} close={close} />
         ))}
+      {consumerIntent?.action === 'discard' && <DiscardDrawer filter={consumerIntent.filter} close={close} />}
+      {consumerIntent?.action === 'retry' && <RetryDrawer consumer={consumerIntent.consumer} close={close} />}
     </OutboxContext.Provider>
   )
 }
@@ -69,6 +78,9 @@ function renderPage({ page, query }: Address, now: QueryResult<'now'>) {
   }
   if (page === 'key') {
     return <KeyPage destination={query.get('destination') ?? ''} orderingKey={query.get('key') ?? ''} />
+  }
+  if (page === 'consumer') {
+    return <ConsumerPage query={query} />
   }
   if (page === 'erase') {
     return <ErasePage />

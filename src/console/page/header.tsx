@@ -20,7 +20,7 @@ export function Header({ page }: { readonly page: string }) {
   const connectionFlags = useConnectionFlags()
   const buildCommand = () =>
     `outbox console --open ${shellQuote(buildShareableAddress(Date.now() + (now?.aheadMs ?? 0)))}${connectionFlags}`
-  const current = /^(event|key)/.test(page) ? 'events' : page.split('/')[0]
+  const current = /^(event|key|consumer)/.test(page) ? 'events' : page.split('/')[0]
   return (
     <header>
       <a class="skip" href="#page" onClick={skipToContent}>

@@ -1,4 +1,5 @@
 import { areCountsLimited } from '../../core/model/backlog.js'
+import { judgeConsumer } from '../../operations/consumers/condition.js'
 import { atLeast } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { formatCountWithNoun, formatShortAge } from './shared/format.js'
@@ -23,8 +24,9 @@ export function buildHeadline(now: Overview | null, staleness: Staleness | null)
   }
 
   const problems = now.checks.filter(({ ok }) => !ok)
-  const manualCount = problems.filter(({ heals }) => heals !== true).length
-  const transientCount = problems.length - manualCount
+  const transientCount = problems.filter(({ heals }) => heals === true).length
+  const consumerProblems = now.consumers?.filter((summary) => judgeConsumer(summary, now.nowMs) !== 'ok') ?? []
+  const manualCount = problems.length - transientCount + consumerProblems.length
   const heartbeat = describeHeartbeat(now)
   const transientNote = `${transientCount === 1 ? '1 problem will resolve' : `${transientCount} problems will resolve`} automatically`
 
@@ -47,8 +49,12 @@ export function buildHeadline(now: Overview | null, staleness: Staleness | null)
 
   const due = now.destinations.reduce((sum, backlog) => sum + backlog.due, 0)
   const text = due === 0 ? 'No backlog in the outbox' : 'No overdue events in the outbox'
-  // The console can't see consumer queues, so make clear that a healthy status doesn't cover them.
+  // The overview doesn't read consumer queues, so make clear that a healthy status doesn't cover them.
   const more = `${heartbeat} Consumer queues and dead-letter queues are not checked here.`.trim()
+
+  if (now.consumers === null) {
+    return { tone: 'warn', text: `${text}, but its consumers could not be checked`, more }
+  }
 
   const acknowledged = now.destinations.reduce((sum, backlog) => sum + backlog.acknowledged, 0)
   const countPrefix = atLeast({ isPartial: areCountsLimited(now.destinations) })

@@ -1,5 +1,8 @@
 import { areCountsLimited, maxCountedEvents } from '../../core/model/backlog.js'
+import { judgeConsumer } from '../../operations/consumers/condition.js'
+import { CONSUMERS_UNREADABLE } from '../../operations/format/outcome-text.js'
 import type { Overview } from '../contract.js'
+import { ConsumerCard } from './consumer/card.js'
 import { Destinations } from './destinations.js'
 import { buildHeadline } from './headline.js'
 import { Busiest, Totals } from './totals.js'
@@ -28,11 +31,16 @@ function Sections({ now }: { readonly now: Overview }) {
     .filter(({ ok }) => !ok)
     .sort((a, b) => Number(a.heals === true) - Number(b.heals === true) || (b.events ?? 0) - (a.events ?? 0))
   const passedChecks = now.checks.filter(({ ok, name }) => ok && name !== 'relay')
+  const healthyConsumers = now.consumers?.filter((summary) => judgeConsumer(summary, now.nowMs) === 'ok') ?? []
+  const troubledConsumers = now.consumers?.filter((summary) => !healthyConsumers.includes(summary)) ?? []
 
   return (
     <>
-      {problems.length > 0 && (
+      {problems.length + troubledConsumers.length > 0 && (
         <section aria-label="Problems" class="problems">
+          {troubledConsumers.map((summary) => (
+            <ConsumerCard key={summary.name} summary={summary} now={now} />
+          ))}
           {problems.map((check, index) => (
             <Problem key={`${check.name} ${JSON.stringify(check.filter ?? index)}`} check={check} />
           ))}
@@ -47,6 +55,15 @@ function Sections({ now }: { readonly now: Overview }) {
       )}
       {now.traffic.estimated && (
         <p class="none">The rates and charts are estimates because there are too many events to count.</p>
+      )}
+      {now.consumers === null && <p class="error-banner">{capitalizeFirst(CONSUMERS_UNREADABLE)}.</p>}
+      {healthyConsumers.length > 0 && (
+        <section>
+          <h2>{troubledConsumers.length === 0 ? 'Consumers' : 'Other consumers'}</h2>
+          {healthyConsumers.map((summary) => (
+            <ConsumerCard key={summary.name} summary={summary} now={now} />
+          ))}
+        </section>
       )}
       <Busiest busiest={now.traffic.busiest} />
       {passedChecks.length > 0 && (

@@ -4,6 +4,7 @@ import type { HeaderChange } from '../../destinations/shared/cloud-event-headers
 import { describeHeaderChange } from '../../operations/format/header-text.js'
 import { printableJson } from '../../platform/escape.js'
 import { indentJson } from '../../platform/indent-json.js'
+import type { ErrorMessage } from '../../store/consumers/error-messages.js'
 import type { WrittenEvent } from '../../store/list/event-history.js'
 import { call, getErrorMessage } from './shared/call.js'
 import { CommandLine, ErrorBanner } from './shared/components.js'
@@ -15,6 +16,8 @@ const maxBytes = 256 * 1024
 interface Props {
   readonly event: WrittenEvent
   readonly headerChanges: readonly HeaderChange[]
+  /** Whether a consumer is failing on the event or gave up. */
+  readonly hasFailures: boolean
 }
 
 /** Keeps right-to-left text in a JSON string from reordering what follows it, such as the sign of a number. */
@@ -27,17 +30,28 @@ function isolateStrings(json: string): ComponentChildren {
     .map((part, index) => (index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>))
 }
 
-/** Shows the payload on request. It may hold personal data, so each access is recorded in the audit log. */
-export function Payload({ event: { id, headers, payloadBytes }, headerChanges }: Props): JSX.Element {
+/** Shows the payload and consumers' error messages on request. They may hold personal data, so each access is audited. */
+export function Payload({ event: { id, headers, payloadBytes }, headerChanges, hasFailures }: Props): JSX.Element {
   const [payload, setPayload] = useState<string | null>(null)
+  const [errorMessages, setErrorMessages] = useState<readonly ErrorMessage[]>([])
   const [error, setError] = useState<string | null>(null)
   const [isBusy, setBusy] = useState(false)
   const connectionFlags = useConnectionFlags()
 
+  const contents = ['payload']
+  if (headers !== null) {
+    contents.push('headers')
+  }
+  if (hasFailures) {
+    contents.push('error messages')
+  }
+
   const open = async () => {
     setBusy(true)
     try {
-      setPayload(indentJson((await call('payload', { id, maxBytes })).answer.payload))
+      const { answer } = await call('payload', { id, maxBytes })
+      setPayload(indentJson(answer.payload))
+      setErrorMessages(answer.errorMessages)
       setError(null)
     } catch (failure) {
       setError(getErrorMessage(failure))
@@ -52,12 +66,19 @@ export function Payload({ event: { id, headers, payloadBytes }, headerChanges }:
       {payload === null ? (
         <p class="buttons">
           <button type="button" disabled={isBusy} aria-busy={isBusy} onClick={() => void open()}>
-            Show payload{headers === null ? '' : ' and headers'}
+            Show {new Intl.ListFormat('en').format(contents)}
           </button>
           <small>Your access is recorded in the audit log.</small>
         </p>
       ) : (
         <>
+          {errorMessages.map(({ consumer, errorCode, message }, index) => (
+            <div key={index} class="error-message">
+              <h3>Error from {consumer}</h3>
+              <pre tabIndex={0}>{`${errorCode}: ${message}`}</pre>
+            </div>
+          ))}
+          {hasFailures && errorMessages.length === 0 && <p class="none">No error message was stored.</p>}
           {payloadBytes > maxBytes && (
             <>
               <p>
@@ -76,9 +97,9 @@ export function Payload({ event: { id, headers, payloadBytes }, headerChanges }:
               {headerChanges.map((change) => (
                 <p key={change.name}>{describeHeaderChange(change)}.</p>
               ))}
-              <h3>Payload</h3>
             </>
           )}
+          {(headers !== null || errorMessages.length > 0) && <h3>Payload</h3>}
           <pre tabIndex={0} aria-label="Payload">
             {isolateStrings(payload)}
           </pre>

@@ -63,16 +63,18 @@ function toHistoryEntry(step: Step): TimelineEntry {
     to,
     replayId,
     selectedStatus,
+    consumer,
   } = step
 
   const atDestination = destination === null ? '' : ` at ${destinationLabel(destination)}`
-  const label = actor === null ? what : toPastTense(displayName(what, selectedStatus))
+  const label = actor === null ? what : toPastTense(displayName(what.replace('consumer-', ''), selectedStatus))
+  const target = consumer === null ? atDestination : ` for ${consumer}`
   return {
     atMs,
     what:
       actor === null
         ? `${capitalizeFirst(statusLabel(what, brokerMessageId))}${atDestination}`
-        : `${capitalizeFirst(label)}${to === null ? atDestination : ` to ${to}`}`,
+        : `${capitalizeFirst(label)}${to === null ? target : ` to ${to}`}`,
     tone: actor === null ? what : 'action',
     details: toDetailRows({
       '': reason === null ? null : `“${reason}”`,
@@ -86,7 +88,11 @@ function toHistoryEntry(step: Step): TimelineEntry {
 }
 
 function toPastTense(action: string): string {
-  return Object.entries({ ...eventActions, retry: retryAction }).find(([name]) => name === action)?.[1].done ?? action
+  return (
+    Object.entries({ ...eventActions, retry: retryAction, reopen: { done: 'reopened' } }).find(
+      ([name]) => name === action,
+    )?.[1].done ?? action
+  )
 }
 
 /** Returns the entries for a delivery that has not completed. */

@@ -1,6 +1,6 @@
 import type { ConsoleContext } from '../../console/handlers.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
-import { toDatabaseOptions } from '../shared/database-options.js'
+import { LOCAL_CLIENT, toDatabaseOptions } from '../shared/database-options.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 import type { LocalStackDescription } from '../setup/contract.js'
 import { consolePath } from './path.js'
@@ -48,7 +48,8 @@ async function loadConsole(
 
   // Use the same identity that the local STS reports for CLI commands.
   const actor = 'arn:aws:iam::000000000000:user/local'
-  const outbox: ConsoleContext = { database, databaseName, schema, connection, actor, mayWrite: true, afterChange }
+  const sqs = { ...LOCAL_CLIENT, endpoint: stack.endpoint, region: stack.region }
+  const outbox: ConsoleContext = { database, sqs, databaseName, schema, connection, actor, mayWrite: true, afterChange }
 
   return {
     handle: (request) =>

@@ -1,5 +1,6 @@
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
+import type { ConsumerFilter } from '../consumers/search.js'
 import { resolveEngine } from '../engine.js'
 import type { ActionFilter, OperatorAction } from '../shared/engine-port.js'
 import { readAllRows, readLongText } from '../paging/large-results.js'
@@ -15,7 +16,10 @@ export interface AuditEntry {
   readonly action: string
   readonly reason: string
   /** For an erasure, this contains the progress instead of a filter, and `by` is the selector's field name. */
-  readonly filter: ActionFilter & RefusedRowFilter & Partial<ErasureProgress> & { readonly by?: string }
+  readonly filter: ActionFilter &
+    RefusedRowFilter &
+    Partial<ConsumerFilter> &
+    Partial<ErasureProgress> & { readonly by?: string }
   readonly events: number
 }
 

@@ -1,6 +1,7 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { ActionIntent } from '../../../operations/actions/catalog.js'
+import type { DiscardFilter } from '../../consumer-contract.js'
 import type { Overview } from '../../contract.js'
 
 /** What the page showed when the operator chose an action. */
@@ -11,15 +12,25 @@ export interface Shown {
   readonly events?: number | undefined
 }
 
+/** An action at a consumer that the user has not confirmed yet. */
+export type ConsumerIntent =
+  | { readonly action: 'discard'; readonly filter: DiscardFilter }
+  | { readonly action: 'retry'; readonly consumer: string }
+
 /** Gives every page the overview data and a way to start an action. */
 export interface Outbox {
   /** Null until the first response arrives. */
   readonly now: Overview | null
   /** Opens the drawer. */
   readonly plan: (intent: ActionIntent, shown?: Shown) => void
+  readonly planForConsumer: (intent: ConsumerIntent) => void
 }
 
-export const OutboxContext = createContext<Outbox>({ now: null, plan: () => undefined })
+export const OutboxContext = createContext<Outbox>({
+  now: null,
+  plan: () => undefined,
+  planForConsumer: () => undefined,
+})
 export const useOutbox = () => useContext(OutboxContext)
 
 /**
