@@ -3,12 +3,13 @@ import { randomUUID } from 'node:crypto'
 import { deadlineAfter } from '../../../src/platform/deadline.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import { systemClock } from '../../../src/platform/system-clock.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { delivered, failed, retryAfter } from '../../support/database/queue-rig.js'
 import type { ConvergenceRig } from './convergence-rig.js'
 import type { Release } from './released.js'
 
 /** The first schema versions with these features. */
-export const FIRST_SCHEMA = { pause: 8, namedConsumers: 8, adoption: 19, erasure: 19 } as const
+export const FIRST_SCHEMA = { pause: 8, namedConsumers: 8, adoption: 19, erasure: 19, failures: 32 } as const
 
 /** The spacing, the number's format and the non-ASCII characters must all survive. */
 export const PAYLOAD = '{"text":  "größer € 🚀", "price": 1.10}'
@@ -81,6 +82,26 @@ export async function storeEventsInEveryState(outbox: OldOutbox): Promise<void> 
   if (release.schemaVersion >= FIRST_SCHEMA.erasure) {
     await writeEvent(outbox, 'Erased')
     await operate('erase --key Erased')
+  }
+  if (release.schemaVersion >= FIRST_SCHEMA.failures) {
+    await storeConsumerFailures(outbox, 'stored')
+  }
+}
+
+/** Stores a failing event and one that gave up. `record_failure` is public, so every release's is called alike. */
+export async function storeConsumerFailures(
+  { rig, schema }: OldOutbox,
+  consumer: string,
+  connection?: SqlDatabase,
+): Promise<void> {
+  const events = await rig.query(
+    `SELECT id, event_type FROM ${schema}.events WHERE event_type IN ('Delivered', 'Replayed')`,
+  )
+  for (const { id, event_type: type } of events) {
+    const failure = { eventId: id, consumer, isLast: type === 'Replayed', code: 'TypeError', message: 'größer' }
+    const call = `${rig.engine === 'mysql' ? 'CALL' : 'SELECT'} ${schema}.record_failure(:failure)`
+    const statement = { sql: call, parameters: { failure: JSON.stringify(failure) }, repeatable: true }
+    await (connection ?? rig.dataApi).execute(statement)
   }
 }
 

@@ -11,7 +11,14 @@ import { configure } from '../../../src/store/routing/configure.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { CURRENT_CLI } from './cli-process.js'
 import type { ConvergenceRig } from './convergence-rig.js'
-import { FIRST_SCHEMA, PAYLOAD, storeEventsInEveryState, writeEvent, type OldOutbox } from './every-state.js'
+import {
+  FIRST_SCHEMA,
+  PAYLOAD,
+  storeConsumerFailures,
+  storeEventsInEveryState,
+  writeEvent,
+  type OldOutbox,
+} from './every-state.js'
 import { interruptAtEachStatement, sampleSteps } from './interruptions.js'
 import { loadRelease, type ClientLibrary } from './released.js'
 import { firstRelease, lastReleaseOfEachSchema, schemaVersions, type ReleasedCommit } from './releases.js'
@@ -84,6 +91,7 @@ async function expectDataToSurvive(outbox: OldOutbox, run: (upgrade: Upgrade) =>
   const { rig, schema } = outbox
   await storeEventsInEveryState(outbox)
   const expectInboxToDeduplicate = await storeInboxRecords(outbox)
+  const expectGrantsToSuffice = await grantToUsers(outbox)
   const readData = await createDataReader(outbox)
   const before = await readData()
 
@@ -98,6 +106,31 @@ async function expectDataToSurvive(outbox: OldOutbox, run: (upgrade: Upgrade) =>
   await expectFreshSchema(outbox)
   await expectEventsToBeDelivered(outbox)
   await expectInboxToDeduplicate()
+  await expectGrantsToSuffice()
+}
+
+/** Creates a consumer and a backup user with explicit grants. Returns a check that the upgrade extended them. */
+async function grantToUsers(outbox: OldOutbox): Promise<() => Promise<void>> {
+  const { rig, release, schema } = outbox
+  if (release.schemaVersion < FIRST_SCHEMA.namedConsumers) {
+    return () => Promise.resolve()
+  }
+
+  const createUser = async (role: string, privileges: readonly string[]): Promise<SqlDatabase> => {
+    await rig.query(`CREATE ROLE ${role}`, rig.database)
+    for (const privilege of rig.engine === 'mysql' ? privileges : [`USAGE ON SCHEMA ${schema}`, ...privileges]) {
+      await rig.query(`GRANT ${privilege} TO ${role}`, rig.database)
+    }
+    return rig.memberOf(role)
+  }
+  const consumer = await createUser(`stock_${schema}`, [`SELECT, INSERT ON ${schema}.inbox_events`])
+  const backup = await createUser(`backup_${schema}`, [`SELECT ON ${schema}.events`, `SELECT ON ${schema}.migrations`])
+
+  return async () => {
+    await storeConsumerFailures(outbox, 'upgraded', consumer)
+    const sql = `SELECT message FROM ${schema}.consumer_failures WHERE consumer = 'upgraded'`
+    expect(await rig.query(sql, backup)).toEqual([{ message: 'größer' }, { message: 'größer' }])
+  }
 }
 
 /** Returns a function that reads every row, limited to the tables and columns that exist now. */
