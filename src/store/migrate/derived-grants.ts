@@ -3,7 +3,7 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import { resolveEngine } from '../engine.js'
 import type { MigrationContext } from '../schema/port.js'
-import { isPermissionDenied } from '../shared/check-schema.js'
+import { nullIfUnreadable } from '../shared/check-schema.js'
 import { boolean, text } from '../shared/row.js'
 
 /** For each purpose of a grant, what its grantee can't do without it, and who can grant it. */
@@ -31,20 +31,17 @@ async function listPendingGrants(context: MigrationContext): Promise<readonly Pe
   const { migration } = await resolveEngine(context.database, context)
   const sql = `${migration.derivedGrants(context.schema).pending} ORDER BY purpose, statement`
 
-  try {
-    const { rows } = await context.database.execute({ sql, repeatable: true }, context)
-    return rows.map((row) => ({
-      purpose: text(row, 'purpose') as PendingGrant['purpose'],
-      grantee: text(row, 'grantee'),
-      statement: text(row, 'statement'),
-      isAllowed: boolean(row, 'is_allowed'),
-    }))
-  } catch (error) {
-    if (error instanceof SqlError && isPermissionDenied(error)) {
-      return null
-    }
-    throw error
+  const result = await context.database.execute({ sql, repeatable: true }, context).catch(nullIfUnreadable)
+  if (result === null) {
+    return null
   }
+
+  return result.rows.map((row) => ({
+    purpose: text(row, 'purpose') as PendingGrant['purpose'],
+    grantee: text(row, 'grantee'),
+    statement: text(row, 'statement'),
+    isAllowed: boolean(row, 'is_allowed'),
+  }))
 }
 
 /** Applies the grants that the current user is allowed to, and returns warnings about the others. */
