@@ -1,5 +1,4 @@
 // With default settings, each delivery either takes effect once or fails.
-import { readFileSync } from 'node:fs'
 import { BeginTransactionCommand } from '@aws-sdk/client-rds-data'
 import mysql from 'mysql2'
 import pg from 'pg'
@@ -12,11 +11,11 @@ import * as onMysql2 from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import * as onPrisma from '../../src/client/drivers/prisma.js'
 import * as onSql from '../../src/client/drivers/sql.js'
+import { changeConsumerEvents } from '../../src/operations/consumers/change-events.js'
 import { describeHandling } from '../../src/operations/format/inbox-text.js'
 import { readInbox } from '../../src/store/list/inbox-records.js'
 import { CONSUMER, PlanDatabase } from '../support/library/database.js'
 import { createFastClock, createPlanDrivers } from '../support/library/drivers.js'
-import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
 const server = await PlanDatabase.start()
 const isMysql = server.engine === 'mysql'
@@ -184,6 +183,11 @@ describe('a replay with --again', () => {
 describe('after a handler commits early and then fails', () => {
   const PARTLY_HANDLED = { code: 'PartlyHandled' }
 
+  let eventId: string
+  beforeEach(() => {
+    eventId = crypto.randomUUID()
+  })
+
   async function commitHalf(event: onDataApi.HandledEvent, driver = nativeDriver, commit = 'COMMIT'): Promise<void> {
     vi.spyOn(process, 'emitWarning').mockReturnValue()
     const delivery = driver.inbox.handle(event, async (tx) => {
@@ -194,11 +198,10 @@ describe('after a handler commits early and then fails', () => {
     await expect(delivery).rejects.toBe(FAILURE)
   }
 
-  async function runRunbookSql(choice: 'finished' | 'undone'): Promise<void> {
-    const section = /^#+ Partly handled events\n([^]*?)^#/m.exec(readFileSync('docs/operate/runbook.md', 'utf8'))
-    const [finished = '', undone = ''] = findCodeBlocks(section?.[1] ?? '', 'sql')
-    const sql = choice === 'finished' ? finished : undone
-    await server.rival.query(sql.replaceAll("'stock'", `'${CONSUMER}'`).replaceAll('<event id>', `message/${id}`))
+  async function repair(action: 'discard' | 'reopen', eventId: string): Promise<void> {
+    const intent = { action, filter: { consumer: CONSUMER, ids: [eventId] }, limit: 1 }
+    const { events } = await changeConsumerEvents(database, 'outbox', intent, { actor: 'test', reason: 'test' })
+    expect(events).toBe(1)
   }
 
   it.for(directDrivers)('a redelivery fails if the handler used $name', async (driver) => {
@@ -238,38 +241,38 @@ describe('after a handler commits early and then fails', () => {
     ['an event', undefined, false],
     ['a replay', 'r1', false],
     ['an event with ownsUnnamedInbox', undefined, true],
-  ] as const)("the runbook's SQL for %s", ([, replayid, ownsUnnamedInbox]) => {
+  ] as const)('the repair of %s', ([, replayid, ownsUnnamedInbox]) => {
     const consumer = onDataApi.createInbox({ consumer: CONSUMER, database, ownsUnnamedInbox })
     const directInbox = (isMysql ? onMysql2 : onPg).createInbox({
       consumer: CONSUMER,
       database: openNativePool() as never,
       ownsUnnamedInbox,
     })
-    beforeEach(() => commitHalf(createEvent({ replayid }), { ...nativeDriver, inbox: directInbox }))
+    beforeEach(() => commitHalf(createEvent({ id: eventId, replayid }), { ...nativeDriver, inbox: directInbox }))
 
     it('skips the redrive if the work was finished', async () => {
-      await runRunbookSql('finished')
+      await repair('discard', eventId)
 
-      expect(await consumer.handle(createEvent({ replayid }), pay)).toEqual({ handled: false })
-      expect(await consumer.handle(createEvent(), pay)).toEqual({ handled: false })
+      expect(await consumer.handle(createEvent({ id: eventId, replayid }), pay)).toEqual({ handled: false })
+      expect(await consumer.handle(createEvent({ id: eventId }), pay)).toEqual({ handled: false })
     })
 
     it('applies the redrive once if the work was undone', async () => {
-      await runRunbookSql('undone')
+      await repair('reopen', eventId)
 
-      expect(await consumer.handle(createEvent(), pay)).toMatchObject({ handled: true })
-      expect(await consumer.handle(createEvent(), pay)).toEqual({ handled: false })
+      expect(await consumer.handle(createEvent({ id: eventId }), pay)).toMatchObject({ handled: true })
+      expect(await consumer.handle(createEvent({ id: eventId }), pay)).toEqual({ handled: false })
     })
   })
 
-  it("undoing a replay with the runbook's SQL keeps the record of an original that succeeded", async () => {
-    await inbox.handle(createEvent(), pay)
-    await commitHalf(createEvent({ replayid: 'r1' }))
+  it('reopening a replay keeps the record of an original that succeeded', async () => {
+    await inbox.handle(createEvent({ id: eventId }), pay)
+    await commitHalf(createEvent({ id: eventId, replayid: 'r1' }))
 
-    await runRunbookSql('undone')
+    await repair('reopen', eventId)
 
-    expect(await inbox.handle(createEvent(), pay)).toEqual({ handled: false })
-    expect(await inbox.handle(createEvent({ replayid: 'r1' }), pay)).toMatchObject({ handled: true })
+    expect(await inbox.handle(createEvent({ id: eventId }), pay)).toEqual({ handled: false })
+    expect(await inbox.handle(createEvent({ id: eventId, replayid: 'r1' }), pay)).toMatchObject({ handled: true })
   })
 })
 

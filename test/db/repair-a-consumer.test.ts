@@ -13,11 +13,7 @@ import { delivered, startQueueRig } from '../support/database/queue-rig.js'
 import { buildCopySql, readMoveSection } from '../support/procedures/event-types.js'
 
 const [query = ''] = blocksBelow('docs/operate/replay.md', '### Find all events that a consumer missed', 'sql')
-const [skipSql = '', undoSkipSql = ''] = blocksBelow(
-  'docs/operate/runbook.md',
-  '### A message can never succeed',
-  'sql',
-)
+const [skipSql = ''] = blocksBelow('docs/operate/consumer-failures.md', '## Consumers with another inbox', 'sql')
 
 const rig = await startQueueRig('repair')
 const pool = isMysql
@@ -49,25 +45,12 @@ test("the manual's query lists the relevant events missing from a consumer's inb
   expect(rows.map(({ id }) => id).sort()).toEqual([handledElsewhere, missed].sort())
 })
 
-test('inserting an inbox record as shown in the runbook makes one consumer skip an event', async () => {
+test('inserting an inbox record as shown in the manual makes one consumer skip an event', async () => {
   const [id = ''] = await rig.write('InvoiceSent')
   await rig.query(fillInPlaceholders(skipSql, { consumer: 'warehouse', 'event id': id }))
   expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([
     { handled: false },
     { handled: true },
-  ])
-})
-
-test('deleting an inbox record as shown in the runbook lets one consumer handle the event again', async () => {
-  const [id = ''] = await rig.write('InvoiceSent')
-  await handle('stock', id)
-  for (const sql of [skipSql, undoSkipSql]) {
-    await rig.query(fillInPlaceholders(sql, { consumer: 'warehouse', 'event id': id }))
-  }
-
-  expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([
-    { handled: true },
-    { handled: false },
   ])
 })
 

@@ -1,14 +1,16 @@
 import { SQS } from '@aws-sdk/client-sqs'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { runCli } from '../../src/cli/main.js'
 import { createDataApiDatabase, createInbox, createOutbox, sqsHandler } from '../../src/client/drivers/data-api.js'
 import { startLocalConsumer } from '../../src/local/consumer/consumer.js'
-import { blocksBelow, commandsBelow, fillInPlaceholders, splitCommandWords } from '../support/commands/manual-steps.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { commandsBelow, fillInPlaceholders, splitCommandWords } from '../support/commands/manual-steps.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { startTestStack } from '../support/local-stack/test-stack.js'
 
-// Each test resolves an incident using the runbook's commands and SQL.
-const runbook = 'docs/operate/runbook.md'
+// Each test resolves an incident using the manual's commands.
+const page = 'docs/operate/consumer-failures.md'
 type Values = Readonly<Record<string, string | undefined>>
 
 const destinations = {
@@ -84,90 +86,69 @@ function aws(operation: keyof SQS, command = '', values: Values = {}) {
 
 interface SqsResponse {
   Messages: { Body: string; ReceiptHandle: string }[]
-  queueUrls: string[]
-  Attributes: Record<string, string>
-  Results: { Status: string }[]
 }
 
-const findLogLines = (id = '') => log.mock.calls.map(([line]) => String(line)).filter((line) => line.includes(id))
+async function outbox(command = '', values: Values = {}) {
+  const terminal = fakeTerminal({ environment: stack.environment })
+  const code = await runCli(splitCommandWords(fillInPlaceholders(command, values)).slice(1), terminal)
+  return { code, text: terminal.outText() + terminal.errText() }
+}
+
 const countMessages = async (QueueUrl: string) =>
   (await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })).Attributes?.ApproximateNumberOfMessages
 
-test("a FIFO consumer resumes in order after the runbook's SQL skips an event that always fails", async () => {
-  const [skipEventSql = ''] = blocksBelow(runbook, '### A message can never succeed', 'sql')
-  const brokenConsumer = await consume('picks', 'ordered', { fails: /./ })
-  const [firstId, poisonId] = await publish('OrderPlaced 6', 'OrderPlaced bad', 'OrderCancelled 6')
-  await expect.poll(() => findLogLines(firstId)).not.toEqual([])
+test('a discard lets a FIFO consumer resume in order, and a reopen lets it apply the event after all', async () => {
+  const [discard, reopen] = commandsBelow(page, '## Discard an event')
+  const brokenConsumer = await consume('picks', 'ordered', { fails: /bad/ })
+  const [, poisonId] = await publish('OrderPlaced 6', 'OrderPlaced bad', 'OrderCancelled 6')
+  const values = { consumer: 'picks', 'event id': poisonId }
+  await expect.poll(async () => (await outbox('outbox status')).text).toMatch(/^picks +1 failing.*\n +1 +TypeError/m)
+
+  // An attempt may be running.
+  await expect.poll(async () => (await outbox(discard, values)).code).toBe(0)
+  await expect.poll(() => brokenConsumer.effects).toEqual(['OrderPlaced 6', 'OrderCancelled 6'])
+  expect(await countMessages(brokenConsumer.deadLetterQueueUrl)).toBe('0')
   await brokenConsumer.stop()
-  await publish('OrderPlaced 7')
 
-  const { effects, deadLetterQueueUrl } = await consume('picks', 'ordered', { fails: /bad/ })
-  await expect.poll(() => findLogLines(poisonId)).toContainEqual(expect.stringContaining('was not handled'))
-  expect(effects).toEqual(['OrderPlaced 6'])
-  await owner.query(fillInPlaceholders(skipEventSql, { consumer: 'picks', 'event id': poisonId }))
-
-  await expect.poll(() => effects).toEqual(['OrderPlaced 6', 'OrderCancelled 6', 'OrderPlaced 7'])
-  expect(await countMessages(deadLetterQueueUrl)).toBe('0')
+  const { effects } = await consume('picks', 'ordered')
+  const [replay] = /outbox replay .*/.exec((await outbox(reopen, values)).text)!
+  expect(await outbox(replay, { 'bus or ordered': 'ordered' })).toMatchObject({ code: 0 })
+  await runRelay()
+  await expect.poll(() => effects).toEqual(['OrderPlaced bad'])
 })
 
-test.each([
-  ['bus', (body: { detail: { id: string } }) => body.detail.id],
-  ['ordered', (body: { id: string }) => body.id],
-])(
-  'the runbook\'s commands inspect and redrive the DLQ for a consumer of the destination named "%s"',
-  async (from, getEventId) => {
-    const [, peek, search, moveToSource, findQueue, describeQueue, describeDlq, move, listTasks] = commandsBelow(
-      runbook,
-      '## Dead letters',
-    )
-    const [receive, remove] = commandsBelow(runbook, '### A message can never succeed')
-    const brokenConsumer = await consume(`mail-${from}`, from, { fails: /./, maxReceiveCount: 1 })
-    const QueueUrl = brokenConsumer.deadLetterQueueUrl
-    const values: Record<string, string | undefined> = { 'dead-letter queue URL': QueueUrl }
+test.each(['bus', 'ordered'])("the manual's commands explain and empty the DLQ of a subscriber of %s", async (from) => {
+  const [list, show, retry] = commandsBelow(page, '## Fix the cause and retry')
+  const [receive, remove] = commandsBelow(page, '## Messages without an event')
+  const consumer = `mail-${from}`
+  const brokenConsumer = await consume(consumer, from, { fails: /./, maxReceiveCount: 1 })
+  const QueueUrl = brokenConsumer.deadLetterQueueUrl
 
-    const [id = ''] = await publish(`OrderPlaced ${from}`)
-    await expect.poll(() => countMessages(QueueUrl)).toBe('1')
-    await brokenConsumer.stop()
+  const [id = ''] = await publish(`OrderPlaced ${from}`)
+  await expect.poll(() => countMessages(QueueUrl)).toBe('1')
+  await brokenConsumer.stop()
 
-    const { Messages } = await aws('receiveMessage', peek, values)
-    expect(getEventId(JSON.parse(Messages[0]!.Body) as never)).toBe(id)
-    expect(search).toContain(`--filter-pattern '"<event id>"'`)
-    expect(findLogLines(id)).toEqual([expect.stringContaining('was not handled')])
+  const values = { consumer, 'error code': 'TypeError', 'event id': id, 'dead-letter queue URL': QueueUrl }
+  expect((await outbox(list, values)).text).toMatch(new RegExp(`${id}.*${consumer}: gave up`))
+  expect((await outbox(show, values)).text).toContain('TypeError: a bug')
 
-    // Add a message that the bus or topic failed to deliver and a message that isn't an event.
-    const undelivered = Messages[0]!.Body.replaceAll(id, crypto.randomUUID()).replace(
-      `OrderPlaced ${from}`,
-      'undelivered',
-    )
-    for (const [index, MessageBody] of [undelivered, 'no event'].entries()) {
-      const group = from === 'ordered' && { MessageGroupId: `key-${index}`, MessageDeduplicationId: `message-${index}` }
-      await sqs.sendMessage({ QueueUrl, MessageBody, ...group })
+  const group = from === 'ordered' && { MessageGroupId: 'other', MessageDeduplicationId: 'other' }
+  await sqs.sendMessage({ QueueUrl, MessageBody: 'no event', ...group })
+  for (const { Body, ReceiptHandle } of (await aws('receiveMessage', receive, values)).Messages) {
+    if (Body === 'no event') {
+      await aws('deleteMessage', remove, { ...values, 'receipt handle': ReceiptHandle })
+    } else {
+      // Skip the minute for which the other messages are hidden.
+      await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 })
     }
+  }
 
-    for (const { Body, ReceiptHandle } of (await aws('receiveMessage', receive, values)).Messages) {
-      if (Body === 'no event') {
-        await aws('deleteMessage', remove, { ...values, 'receipt handle': ReceiptHandle })
-      }
-      // Skip the minute that the runbook tells the reader to wait.
-      else {
-        await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 })
-      }
-    }
+  const { effects } = await consume(consumer, from)
+  expect(await outbox(retry, values)).toMatchObject({
+    code: 0,
+    text: expect.stringContaining('1 dead letter moved') as string,
+  })
 
-    const { effects } = await consume(`mail-${from}`, from)
-    values['queue URL'] = (await aws('listDeadLetterSourceQueues', findQueue, values)).queueUrls.join()
-    values['queue ARN'] = (await aws('getQueueAttributes', describeQueue, values)).Attributes['QueueArn']
-    values['dead-letter queue ARN'] = (await aws('getQueueAttributes', describeDlq, values)).Attributes['QueueArn']
-
-    // The short form redrives the consumer's failure, but not the message that never reached its queue.
-    await aws('startMessageMoveTask', moveToSource, values)
-    await expect.poll(() => effects).toEqual([`OrderPlaced ${from}`])
-    expect(await countMessages(QueueUrl)).toBe('1')
-
-    await aws('startMessageMoveTask', move, values)
-
-    expect((await aws('listMessageMoveTasks', listTasks, values)).Results).toMatchObject([{ Status: 'COMPLETED' }])
-    expect((await aws('getQueueAttributes', describeDlq, values)).Attributes['ApproximateNumberOfMessages']).toBe('0')
-    await expect.poll(() => effects.toSorted()).toEqual([`OrderPlaced ${from}`, 'undelivered'])
-  },
-)
+  await expect.poll(() => effects).toEqual([`OrderPlaced ${from}`])
+  expect(await countMessages(QueueUrl)).toBe('0')
+})

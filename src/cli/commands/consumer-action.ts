@@ -6,7 +6,7 @@ import {
   type ConsumerAction,
   type ConsumerActionResult,
 } from '../../operations/consumers/change-events.js'
-import { commandLine } from '../../operations/format/command-line.js'
+import { formatFlag } from '../../operations/format/command-line.js'
 import { describeConsumerResult, findConsumerRisk, listConsumerNotes } from '../../operations/format/outcome-text.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import { printable } from '../../platform/escape.js'
@@ -52,7 +52,7 @@ export function createReopenCommand(context: CommandContext): Command {
 export async function runConsumerAction(
   intent: ConsumerAction,
   options: ConsumerActionOptions,
-  { terminal, finish }: CommandContext,
+  { terminal, finish, willChange }: CommandContext,
 ): Promise<void> {
   const connection = readConnection(options, terminal)
   const { schema } = connection
@@ -70,6 +70,9 @@ export async function runConsumerAction(
       }
       const execution = reason === null ? null : { reason, actor: await readActor(connection, database), onProgress }
       const filter = await resolveFilter(database, schema, intent.filter, '--id')
+      if (execution !== null) {
+        willChange(connection)
+      }
       return changeConsumerEvents(database, schema, { ...intent, filter }, execution)
     }).catch((error: unknown) => {
       if (changedEvents > 0) {
@@ -129,6 +132,8 @@ function listHints(
 
 function buildReplayCommand(consumer: string, { sample: ids, destinations }: ConsumerActionResult): string {
   const candidates = destinations.includes(consumer) ? [consumer] : destinations
-  const destination = candidates.length === 1 ? candidates[0] : '<destination>'
-  return commandLine({ action: 'replay', filter: { ids, destination } })
+  const [first = '', ...others] = candidates
+  const destination =
+    others.length === 0 ? formatFlag('--destination', first) : `--destination <${candidates.join(' or ')}>`
+  return `outbox replay ${formatFlag('--id', ids)} ${destination} --reason "..."`
 }

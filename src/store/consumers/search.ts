@@ -202,14 +202,14 @@ function buildFailureCondition({ outbox, bind }: Query, { state, errorCode, loca
 }
 
 function buildReceiptCondition(query: Query, consumer: KnownConsumer, state: ConsumerFilter['state']): string {
-  switch (state) {
-    case 'unhandled':
-      return buildIsUnhandledSql(query, consumer)
-    case 'handled':
-      return buildIsRecordedSql(query, consumer)
-    default:
-      return `(${buildIsRecordedSql(query, consumer)} OR ${buildHasFailedSql(query, consumer)} OR ${buildIsUnhandledSql(query, consumer)})`
+  if (state === 'unhandled') {
+    return buildIsUnhandledSql(query, consumer)
   }
+  const isRecorded = buildIsRecordedSql(query, consumer)
+  if (state === 'handled') {
+    return isRecorded
+  }
+  return `(${isRecorded} OR ${buildHasFailedSql(query, consumer)} OR ${buildIsUnhandledSql(query, consumer)})`
 }
 
 /** Applies the fields that describe the event itself. An event that has been deleted matches only if there are none. */

@@ -40,7 +40,9 @@ describe("an event's state at a consumer", () => {
       }
 
       expect(await list()).toMatchObject([{ id, status: 'delivered', consumers: [{ name: 'stock', state }] }])
-      expect(JSON.parse((await outbox('show', id!, '--json')).out).consumers).toMatchObject([{ name: 'stock', state }])
+      expect(JSON.parse((await outbox('show', id!, '--json')).out)).toMatchObject({
+        consumers: [{ name: 'stock', state }],
+      })
       expect(await list('--consumer', 'stock')).toHaveLength(1)
       for (const status of ['unhandled', 'handled', 'discarded', 'failing', 'gave-up']) {
         expect(await list('--consumer', 'stock', '--status', status), status).toHaveLength(Number(status === state))
@@ -151,7 +153,7 @@ describe('outbox status', () => {
 
       const { out } = await outbox('status')
 
-      const [, section = ''] = /^email +1 not handled yet, the oldest for .*\n([^]*)^stock/m.exec(out) ?? [, 'missing']
+      const section = /^email +1 not handled yet, the oldest for .*\n([^]*)^stock/m.exec(out)?.[1]
       expect(section).toEqual(advice === null ? '' : expect.stringContaining(advice))
     },
   )
@@ -205,7 +207,10 @@ describe('outbox list --consumer', () => {
     expect((await outbox('list', '--consumer', 'stock', '--status', 'failing')).out).toMatch(
       new RegExp(`${id} .* deleted .* stock: failing, attempt 1: TypeError`),
     )
-    expect(await outbox('show', id)).toMatchObject({ code: 3, err: expect.stringContaining('stock: failing') })
+    expect(await outbox('show', id)).toMatchObject({
+      code: 3,
+      err: expect.stringContaining('stock: failing') as string,
+    })
   })
 
   test.each([
@@ -215,7 +220,7 @@ describe('outbox list --consumer', () => {
     [['--consumer', 'stock', '--destination', 'stock'], '--destination'],
     [['--location', 'a.js:1:1'], '--location requires --consumer'],
   ])('refuses %j', async (flags, message) => {
-    expect(await outbox('list', ...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
+    expect(await outbox('list', ...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) as string })
   })
 })
 
@@ -231,9 +236,9 @@ describe("an error's message", () => {
     expect(out).toBe('{}')
     expect(err).toContain('Error from stock: TypeError: no stock for Ada')
     expect(err).not.toContain('\u001B')
-    expect(JSON.parse((await outbox('show', id, '--payload', '--json')).out).errorMessages).toEqual([
-      { consumer: 'stock', errorCode: 'TypeError', message: 'no stock for Ada\u001B[2J' },
-    ])
+    expect(JSON.parse((await outbox('show', id, '--payload', '--json')).out)).toMatchObject({
+      errorMessages: [{ consumer: 'stock', errorCode: 'TypeError', message: 'no stock for Ada\u001B[2J' }],
+    })
   })
 })
 

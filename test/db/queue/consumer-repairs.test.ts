@@ -44,7 +44,10 @@ describe('outbox discard --consumer', () => {
     expect(await readInbox(id)).toEqual(after)
     expect(await readStates([id])).toEqual([after.includes('discarded:') ? 'discarded' : 'handled'])
     expect(await readAudit()).toEqual([{ action: 'consumer-discard', reason: 'a test', events: 1 }])
-    expect(await change('discard', '--id', id)).toMatchObject({ code: 3, err: expect.stringContaining('already been') })
+    expect(await change('discard', '--id', id)).toMatchObject({
+      code: 3,
+      err: expect.stringContaining('already been') as string,
+    })
   })
 
   test('shows the discard, and no handling, in the history', async () => {
@@ -117,7 +120,7 @@ describe('outbox discard --consumer', () => {
     const limited = await change('discard', '--all', '--limit', '2')
 
     expect(dryRun.out).toBe(`3 events would be discarded for "stock"\n${ids.join('\n')}\n`)
-    expect(limited).toMatchObject({ code: 0, err: expect.stringContaining('more events match') })
+    expect(limited).toMatchObject({ code: 0, err: expect.stringContaining('more events match') as string })
     expect(await readStates(ids)).toEqual(['discarded', 'discarded', 'failing'])
   })
 
@@ -205,7 +208,10 @@ describe('outbox discard --consumer', () => {
     [['--status', 'unhandled', '--from', '4h', '--until', '30m'], 'still has time'],
     [['--status', 'pending'], 'the choices are failing, gave-up, unhandled'],
   ])('refuses %j', async (flags, message) => {
-    expect(await change('discard', ...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
+    expect(await change('discard', ...flags)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining(message) as string,
+    })
   })
 
   test('is only suggested without --consumer', async () => {

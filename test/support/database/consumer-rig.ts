@@ -49,11 +49,15 @@ export async function startConsumerRig(name: string) {
     if (out === '') {
       throw new Error(err)
     }
-    return JSON.parse(out).events as {
-      id: string
-      destination?: string
-      consumers: { name: string; state: string }[]
-    }[]
+    return (
+      JSON.parse(out) as {
+        events: {
+          id: string
+          destination?: string
+          consumers: { name: string; state: string }[]
+        }[]
+      }
+    ).events
   }
 
   return {
@@ -65,7 +69,7 @@ export async function startConsumerRig(name: string) {
     change: (command: string, ...args: string[]) =>
       outbox(command, '--consumer', 'stock', ...args, '--reason', 'a test'),
 
-    async deliver(type = 'Placed', count = 1, key: string | null = null): Promise<string[]> {
+    deliver: async (type = 'Placed', count = 1, key: string | null = null): Promise<string[]> => {
       const ids = await rig.write(type, key, count)
       for (const destination of ['stock', 'bus']) {
         for (let events = await rig.claim(destination); events.length > 0; events = await rig.claim(destination)) {
@@ -78,12 +82,12 @@ export async function startConsumerRig(name: string) {
     fail: (id: string | undefined, fields: object = {}) => recordFailure(rig, id, fields),
 
     /** Inserts inbox rows with these replay IDs, which all have the same time. */
-    async record(id: string | undefined, replayIds: readonly string[] = [''], consumer = 'stock'): Promise<void> {
+    record: async (id: string | undefined, replayIds: readonly string[] = [''], consumer = 'stock'): Promise<void> => {
       const rows = replayIds.map((replayId) => `('${consumer}', '${id}', '${replayId}')`)
       await rig.query(`INSERT INTO outbox.inbox_events (consumer, event_id, replay_id) VALUES ${rows.join()}`)
     },
 
-    async readInbox(id: string | undefined): Promise<string[]> {
+    readInbox: async (id: string | undefined): Promise<string[]> => {
       const rows = await rig.query<{ replay_id: string }>(
         'SELECT replay_id FROM outbox.inbox_events WHERE event_id = $1',
         [id],
@@ -92,7 +96,7 @@ export async function startConsumerRig(name: string) {
     },
 
     /** Returns each event's state at the `stock` consumer, as `outbox list` shows it. */
-    async readStates(ids: readonly (string | undefined)[]): Promise<(string | undefined)[]> {
+    readStates: async (ids: readonly (string | undefined)[]): Promise<(string | undefined)[]> => {
       const events = await list()
       const findOutcomes = (id: string | undefined) =>
         events.filter((row) => row.id === id).flatMap((row) => row.consumers)

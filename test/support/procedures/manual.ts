@@ -12,7 +12,8 @@ export interface Command {
 }
 
 const PROGRAM = /npx --no-install aurora-outbox-relay/g
-const ACTION = /\boutbox (retry|send|redrive|reroute|release|discard|acknowledge|replay|pause|resume|erase|adopt)\b/
+const ACTION =
+  /\boutbox (retry|send|redrive|reroute|release|discard|reopen|acknowledge|replay|pause|resume|erase|adopt)\b/
 const OTHER_CHANGE =
   /\boutbox (refused (send|discard)|doctor --repair)|\baws sqs (purge-queue|delete-message|start-message-move)/
 

@@ -168,21 +168,14 @@ export const missedEventsRows: readonly Row[] = [
   },
   {
     title: 'the loss of events that a consumer missed is accepted',
-    section: `${runbook}#Accept a loss`,
+    section: 'operate/consumer-failures.md#Accept a loss',
     async cause(shop) {
       const { lost, from, until } = await loseEvents(shop)
       // These events are waiting in the consumer's queue when the reader accepts the loss.
       shop.consumer('stock').isRunning = false
-      const formatTime = (time: string) => (shop.database.isMysql ? time.replace('Z', '') : time)
 
       return {
-        values: {
-          '<consumer>': 'stock',
-          '<event type>': 'OrderPlaced',
-          '<destination>': 'bus',
-          '<from>': formatTime(from),
-          '<until>': formatTime(until),
-        },
+        values: { '<consumer>': 'stock', '<from>': from, '<until>': until },
         async afterwards() {
           shop.consumer('stock').isRunning = true
           await shop.deliver()

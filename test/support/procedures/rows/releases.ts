@@ -52,7 +52,7 @@ export const releaseRows: readonly Row[] = [
           [/calls another service/, nothing],
           [/If the dead-letter queue has messages/, nothing],
           [/Start the consumer/, () => (orders.isRunning = true)],
-          [/Redrive any dead letters/, nothing],
+          [/Retry any dead letters/, nothing],
         ],
       }
     },
@@ -79,7 +79,7 @@ export const releaseRows: readonly Row[] = [
           [/including the purge/, nothing],
           // The reader reaches these two steps after the replay.
           [/Start the consumer if it's still stopped/, nothing],
-          [/Redrive any dead letters/, nothing],
+          [/Retry any dead letters/, nothing],
           ...followReplaySteps({
             isOrdered: true,
             addDestination: addReplayDestination(shop, 'orders'),
