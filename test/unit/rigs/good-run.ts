@@ -62,6 +62,13 @@ export const good: Evidence = {
   messages: ['a at queue ', 'a at queue r1', 'b at queue ', 'c at queue ', 'c at topic '].map(queued),
   keyBatches: 1,
   deadLetters: 1,
+  // The topic's consumer applied event c after it was discarded and reopened.
+  repairs: {
+    states: new Map(),
+    skipped: new Set(),
+    discarded: new Set(['c at topic']),
+    reopened: new Set(['c at topic']),
+  },
   consumerFaults: { error: 1, timeout: 1, death: 1, 'lost-response': 1, poison: 5 },
   applied: new Map([
     ['a at queue ', 1],

@@ -35,6 +35,7 @@ describe('the checks after a chaos run', () => {
         effectsOutOfOrder: 0,
         keyBatches: 1,
         deadLetters: 1,
+        consumerDiscards: 1,
         faultsInjected: 2,
         deadlocks: 0,
         unrelatedWrites: 1,
@@ -148,6 +149,24 @@ describe('the checks after a chaos run', () => {
       { applied: new Map([...good.applied, ['a at queue ', 2]]) },
       {},
       /event a at queue {2}took effect 2 times/,
+    ],
+    [
+      'an event that was both discarded and processed',
+      { repairs: { ...good.repairs, skipped: new Set(['b at queue ']) } },
+      {},
+      /event b at queue {2}was discarded and took effect/,
+    ],
+    [
+      'a processed event that is shown as failing',
+      { repairs: { ...good.repairs, states: new Map([['b at queue', 'failing']]) } },
+      {},
+      /event b at queue is shown as failing instead of handled/,
+    ],
+    [
+      'a reported discard that left no skip',
+      { repairs: { ...good.repairs, states: new Map([['c at topic', 'handled']]), reopened: new Set(['a at queue']) } },
+      {},
+      /event c at topic was reported as discarded, but has no skip/,
     ],
     [
       'a delivered event that was never processed',

@@ -8,8 +8,9 @@ import type { LocalStackDescription } from '../../../../src/local/stack.js'
 import { entryName } from '../../../support/deliveries/judge.js'
 import type { Evidence } from '../evidence.js'
 import { effectName, type QueuedMessage } from './effects.js'
-import { functionTimeoutMs, type ConsumerFaults } from './faults.js'
+import { functionTimeoutMs, getFaultEventType, type ConsumerFaults } from './faults.js'
 import { Instance } from './instance.js'
+import type { ConsumerEvent, ConsumerOperator } from './operator.js'
 
 /** The number of deliveries of an event to a destination, and the time of the first. */
 export interface Delivered {
@@ -24,6 +25,7 @@ const maxConcurrency = 4
 const visibilitySeconds = functionTimeoutMs / 1000 + 4
 /** A failed message is released after this time, as if its visibility timeout had passed. */
 const retryMs = 100
+const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }
 
 /** The CloudEvent fields that the rig reads. */
 interface Received {
@@ -50,6 +52,9 @@ export class Consumers {
   readonly #queues: Queue[] = []
   /** The function that stops the pollers of each destination. */
   readonly #running = new Map<string, () => Promise<unknown>>()
+  /** The event that always fails in the last batches, and the one behind it. Both become dead letters. */
+  readonly #lastDeadLetters: ConsumerEvent[] = []
+  #poisonGroup: string | undefined
   #keyBatches = 0
   #deadLetters = 0
   #isRedriving = false
@@ -57,9 +62,9 @@ export class Consumers {
   constructor(
     private readonly stack: LocalStackDescription,
     private readonly faults: ConsumerFaults,
+    private readonly operator: ConsumerOperator,
   ) {
     const { endpoint, region } = stack
-    const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }
     this.#sqs = new SQS({ endpoint, region, credentials, useQueueUrlAsEndpoint: false, md5: false })
   }
 
@@ -116,20 +121,21 @@ export class Consumers {
   }
 
   /**
-   * Fixes the consumers and redrives their dead-letter queues as described in the runbook. Returns the number of
+   * Fixes the consumers and retries their dead letters. Returns the number of
    * redriven messages. The queues must be idle.
    */
   async moveBack(): Promise<number> {
+    if (!this.#isRedriving) {
+      await this.operator.finish(this.faults.counts.poison > 0 ? this.#lastDeadLetters : [])
+    }
     this.faults.fix()
     this.#isRedriving = true
 
     const before = this.#deadLetters
-    for (const { url, deadLetterUrl } of this.#queues) {
+    const { endpoint, region } = this.stack
+    for (const { destination, url, deadLetterUrl } of this.#queues) {
       this.#deadLetters += await this.#count(deadLetterUrl)
-      await this.#sqs.startMessageMoveTask({
-        SourceArn: queueArn(parseResourceName(deadLetterUrl)),
-        DestinationArn: queueArn(parseResourceName(url)),
-      })
+      await this.operator.retry(destination, queueArn(parseResourceName(url)), { endpoint, region, credentials })
     }
     return this.#deadLetters - before
   }
@@ -209,6 +215,9 @@ export class Consumers {
       SentTimestamp,
     } = attributes
 
+    // A random discard could prevent one of the forced faults.
+    this.operator.observe({ consumer: destination, id }, !type.startsWith('Suffers'))
+
     // A FIFO dead letter has its earlier message id as its deduplication id.
     const dead = this.#messages.get(deduplicationId)
     if (dead !== undefined) {
@@ -216,6 +225,12 @@ export class Consumers {
     }
     if (this.#messages.has(messageId) || (this.#isRedriving && this.#effects.has(effect))) {
       return { effect, type }
+    }
+
+    const isBehindPoison = this.#lastDeadLetters.length === 1 && group === this.#poisonGroup
+    if (type === getFaultEventType('poison') || isBehindPoison) {
+      this.#poisonGroup = group
+      this.#lastDeadLetters.push({ consumer: destination, id })
     }
 
     this.#effects.add(effect)
