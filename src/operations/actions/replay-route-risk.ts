@@ -1,11 +1,11 @@
 import { listAliases } from '../../core/model/consumer-queues.js'
 import { coversPattern, listRouteDestinations } from '../../core/model/route.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
+import { printable } from '../../platform/escape.js'
 import { readReplayedTypes } from '../../store/actions/replayed-types.js'
 import { readDestinations } from '../../store/meta/destinations.js'
 import { readRoutes } from '../../store/routing/recorded-routing.js'
 import { nullIfUnreadable } from '../../store/shared/check-schema.js'
-import { quoteUnlessPlain } from '../format/text.js'
 import type { EventIntent } from './catalog.js'
 
 const MAX_NAMED_TYPES = 10
@@ -40,7 +40,7 @@ export async function findReplayRouteRisk(
 
     // Events that never had a route wait for one again, so they reach no consumer yet.
     if (target !== '' && unroutedTypes.length > 0) {
-      problems.push(`no route sends ${formatTypes(unroutedTypes)} to "${target}"`)
+      problems.push(`no route sends ${formatTypes(unroutedTypes)} to ${quote(target)}`)
     }
   }
   if (problems.length === 0) {
@@ -54,6 +54,9 @@ export async function findReplayRouteRisk(
 }
 
 function formatTypes(types: readonly string[]): string {
-  const names = types.toSorted().slice(0, MAX_NAMED_TYPES).map(quoteUnlessPlain).join(', ')
+  const names = types.toSorted().slice(0, MAX_NAMED_TYPES).map(quote).join(', ')
   return types.length > MAX_NAMED_TYPES ? `${names} and other types` : names
 }
+
+/** Services choose these names, so they can contain control characters. */
+const quote = (name: string): string => `"${printable(name)}"`

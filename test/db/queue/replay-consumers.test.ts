@@ -226,10 +226,10 @@ describe('the preview of a replay', () => {
   })
 
   test.each<[ActionFilter, string]>([
-    [{}, 'no route sends Removed to "sales". '],
-    [{ destination: 'sales', to: 'sales-replay' }, 'no route sends Removed to "sales-replay". '],
-    [{ destination: 'sales', to: 'billing' }, 'no route sends Removed, SaleEnded to "billing". '],
-    [{ eventType: 'Placed', to: 'bus' }, 'no route sends Placed to "bus". '],
+    [{}, 'no route sends "Removed" to "sales". '],
+    [{ destination: 'sales', to: 'sales-replay' }, 'no route sends "Removed" to "sales-replay". '],
+    [{ destination: 'sales', to: 'billing' }, 'no route sends "Removed", "SaleEnded" to "billing". '],
+    [{ eventType: 'Placed', to: 'bus' }, 'no route sends "Placed" to "bus". '],
   ])('names the types that have no route to the target of %j', async (filter, risk) => {
     expect(await previewRisk(filter)).toContain(risk)
   })
