@@ -69,8 +69,6 @@ export class Attempt {
   hasReachedLock = false
   /** Whether the caller has ended the transaction itself. */
   hasEndedEarly = false
-  /** Whether the effect of an `inbox.once` has failed. */
-  hasFailedEffect = false
 
   /** The innermost open transaction. */
   #tx: unknown
@@ -297,9 +295,7 @@ export class Attempt {
     const { handled } = await this.game.driver.inbox.once(this.#tx, `${event}/${this.game.id}`, () => {
       this.kept.push(mark)
       this.#runningEvents.add(event)
-      const effect = this.#runSteps(steps).finally(() => this.#runningEvents.delete(event))
-      effect.catch(() => (this.hasFailedEffect = true))
-      return effect
+      return this.#runSteps(steps).finally(() => this.#runningEvents.delete(event))
     })
 
     if (handled !== isNew && !hadDeadlock) {

@@ -21,8 +21,6 @@ export class Writes {
   readonly failedMarks = new Set<string>()
   /** Whether the writer accepted a write that it must reject. */
   hasAcceptedDefect = false
-  /** Whether a write with an existing key failed. If that event would have been skipped, `kept` doesn't have it. */
-  hasFailedDuplicate = false
 
   readonly #pending = new Set<Write>()
   readonly #awaitedLater: Promise<unknown>[] = []
@@ -102,7 +100,6 @@ export class Writes {
       },
       (error: Error) => {
         marks.forEach((mark) => this.failedMarks.add(mark))
-        this.hasFailedDuplicate ||= step.key === 'existing' && !mustFail
         if (mustFail && ['InvalidEventError', 'DuplicateEventError'].includes(error.name)) {
           this.rejections.add(error)
         }
