@@ -14,8 +14,10 @@ import {
 const synthesizeCluster = (
   create: Readonly<Record<string, unknown>> = {},
   configChanges: Readonly<Record<string, unknown>> = {},
-) =>
-  exampleTemplate({ cluster: { create: { engineVersion: '17.9', ...create }, database: 'orders' }, ...configChanges })
+) => {
+  const engineVersion = create['engine'] === 'aurora-mysql' ? '8.0.mysql_aurora.3.12.0' : '17.9'
+  return exampleTemplate({ cluster: { create: { engineVersion, ...create }, database: 'orders' }, ...configChanges })
+}
 
 const getCluster = (template: Template) => resource(template, 'AWS::RDS::DBCluster', 'DatabaseCluster')
 
@@ -188,10 +190,7 @@ describe('the engine version of a cluster that the stack creates', () => {
 
 describe('a MySQL cluster that the stack creates', () => {
   const synthesizeMysqlCluster = (create: Readonly<Record<string, unknown>> = {}) =>
-    synthesizeCluster(
-      { engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.12.0', minCapacity: 0, ...create },
-      { profile: 'drain', alarms: {} },
-    )
+    synthesizeCluster({ engine: 'aurora-mysql', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
 
   it('defaults to encryption, deletion protection and the Data API, with auto-pause if minCapacity is 0', () => {
     expect(getCluster(synthesizeMysqlCluster()).Properties).toMatchObject({
