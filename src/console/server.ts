@@ -25,9 +25,10 @@ export interface ConsoleServer {
  */
 export async function startConsole(outbox: ConsoleContext, port: number): Promise<ConsoleServer> {
   const server = createServer()
-  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: NodeJS.ErrnoException) => {
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: unknown) => {
+    const { code } = error as NodeJS.ErrnoException
     const problem = `--port ${port} is in use. Specify another port, or 0 for any free port`
-    throw error.code === 'EADDRINUSE' ? new ConfigurationError('--port', problem) : error
+    throw code === 'EADDRINUSE' ? new ConfigurationError('--port', problem) : error
   })
 
   const boundPort = (server.address() as AddressInfo).port

@@ -33,9 +33,10 @@ export async function startEndpoint(
   // Outlast the SDKs' idle timeouts. The default of 5 s can close a connection just as a client reuses it.
   server.keepAliveTimeout = 120_000
 
-  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: NodeJS.ErrnoException) => {
+  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: unknown) => {
+    const { code } = error as NodeJS.ErrnoException
     const problem = `port ${port} is in use: specify a different port with --port, or use --port 0 to select a free port`
-    throw error.code === 'EADDRINUSE' ? new ConfigurationError('port', problem) : error
+    throw code === 'EADDRINUSE' ? new ConfigurationError('port', problem) : error
   })
 
   const boundPort = (server.address() as AddressInfo).port
