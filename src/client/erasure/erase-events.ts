@@ -52,7 +52,7 @@ export async function runErasure(
 
   const erasure = { selector, actor, reason, request: crypto.randomUUID() }
   for (;;) {
-    const progress = await runErasureStep(run, engine, schema, erasure).catch(explainMissingRoutine(schema))
+    const progress = await runErasureStep(run, engine, schema, erasure).catch(explainOldSchema(schema, selector))
     if (progress.done || signal?.aborted === true) {
       return progress
     }
@@ -69,8 +69,13 @@ const missingRoutineCodes: readonly unknown[] = ['42883', '3F000', 1305, 1370]
  * Returns a rejection handler that adds the fix. We can't check up front because `outbox_eraser` can't read the schema
  * version.
  */
-function explainMissingRoutine(schema: string): (error: unknown) => never {
+function explainOldSchema(schema: string, { partialMatches }: ErasureSelector): (error: unknown) => never {
   return (error) => {
+    // Before schema version 32, the routine rejects this field as an unknown selector.
+    if (partialMatches !== undefined && String(error).includes('exactly one of')) {
+      throw new SchemaError(`schema "${schema}" is too old for partialMatches: run "outbox migrate"`, { cause: error })
+    }
+
     // pg, mysql2 and SqlError each have their own name for the code.
     const { code, errno, errorNumber, sqlState } = (error ?? {}) as Readonly<Record<string, unknown>>
     if (!missingRoutineCodes.includes(errno ?? errorNumber ?? sqlState ?? code)) {

@@ -37,6 +37,28 @@ describe("an erasure of consumers' failures", () => {
     ])
   })
 
+  test("doesn't let a consumer store a message during or after the erasure", async () => {
+    const id = await insert({ aggregate_id: 'customer-7' })
+    const consumer = await rig.openSession()
+    const record = () =>
+      consumer.query(`${rig.engine === 'mysql' ? 'CALL' : 'SELECT'} outbox.record_failure($1)`, [
+        JSON.stringify({ eventId: id, consumer: 'stock', message: 'no such street' }),
+      ])
+    const step = beginErasure({ aggregateId: 'customer-7' })
+
+    // The erasure can't see the uncommitted row, so it has to wait for the consumer.
+    await consumer.query('BEGIN')
+    await record()
+    expect(await step()).toMatchObject({ erased: 0, waiting: 1 })
+
+    await consumer.query('COMMIT')
+    await finish(step)
+    expect(await readFailures()).toEqual([{ event_id: id, consumer: 'stock', message: null }])
+
+    await record()
+    expect(await readFailures()).toEqual([{ event_id: id, consumer: 'stock', message: null }])
+  })
+
   test('clears the message of a manually deleted event by its ID', async () => {
     const id = nextEventId()
     await insertFailures([id], 'no such street')

@@ -33,8 +33,13 @@ const rigs = await createRigs()
 const escapeNonAscii = (json: string): string =>
   json.replaceAll(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
-async function erase(rig: QueueRig, containing: string): Promise<void> {
-  const erasure = { selector: { containing }, actor: 'test', reason: 'request 88', request: randomUUID() }
+async function erase(rig: QueueRig, containing: string, partialMatches?: 'erase'): Promise<void> {
+  const erasure = {
+    selector: { containing, partialMatches },
+    actor: 'test',
+    reason: 'request 88',
+    request: randomUUID(),
+  }
   for (let steps = 0; steps < 40; steps++) {
     if ((await continueErasure(rig.executor, 'outbox', erasure)).done) {
       return
@@ -60,14 +65,14 @@ describe.each(Object.entries(rigs))('an erasure by text with %s', (_, rig) => {
     ['a capital with an iota subscript', 'ᾠδεῖον', 'ᾨδεῖον', 'Ὠδεῖον'],
     ['a kelvin sign', 'kelvin', '\u212Aelvin', '\u212Belvin'],
     ['an angstrom sign', 'ångström', '\u212Bngström', 'Angström'],
-  ])('erases a name with %s, whether or not it is escaped', async (_letter, containing, name, otherName) => {
+  ])('erases a name with %s, whether or not it is escaped', async (letter, containing, name, otherName) => {
     const spell = (text: string) => [`{"name": "${text}"}`, escapeNonAscii(`{"name": "${text}"}`)]
     await clear()
     for (const payload of [...spell(name), ...spell(otherName)]) {
       await insert(payload)
     }
 
-    await erase(rig, containing)
+    await erase(rig, containing, letter.includes('only the search text') ? 'erase' : undefined)
 
     expect(await readPayloads()).toEqual(spell(otherName).sort())
   })

@@ -185,7 +185,7 @@ describe('with events blocked by a failed event', () => {
       }
       throw new Error('the erasure does not get there')
     }
-    expect(await step()).toEqual({ done: false, erased: 0, undelivered: 0, waiting: 0 })
+    expect(await step()).toMatchObject({ done: false, erased: 0, undelivered: 0, waiting: 0 })
 
     // This match isn't in the batch. The calls scan the long key once for both of its blockers, then the short key.
     await change('events', long[8], `aggregate_id = 'jane'`)
@@ -273,7 +273,7 @@ describe('with events blocked by a failed event', () => {
   test("an erasure's dry run reports a lower bound when it reaches its counting limit", async () => {
     const selector = { ids: [(await block('k', 3))[0]!, (await block('l', 3))[0]!] }
     const readNotes = async (limit: number) =>
-      buildErasurePreviewNotes(await previewErasure(dataApi, 'outbox', selector, limit))
+      buildErasurePreviewNotes(await previewErasure(dataApi, 'outbox', selector, limit), selector)
 
     expect(await readNotes(9)).toEqual([expect.stringContaining('unblocks 6 other events')])
     expect(await readNotes(6)).toEqual([expect.stringContaining('unblocks at least 4 other events')])

@@ -347,6 +347,47 @@ test("the console's Erase page erases events after the user types their count, w
   await page.getByRole('row').filter({ hasText: 'request 88' }).getByText('by containing, 2 never delivered').waitFor()
 })
 
+test("the console's Erase page erases nothing until the user decides about partial matches", async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, payload, available_at)
+    VALUES ('Named', '["Erik Lund"]', '2100-01-01'), ('Named', '["Erik Lundgren"]', '2100-01-01')`)
+  const confirmButton = page.getByRole('button', { name: 'Erase permanently' })
+
+  await open('#/erase')
+  await page.getByLabel('Erase by').selectOption('containing')
+  await page.getByRole('textbox', { name: 'Text in the event' }).fill('Erik Lund')
+  await page.getByRole('button', { name: 'Preview' }).click()
+  await page.getByRole('table', { name: 'Partial matches' }).getByRole('rowheader', { name: 'Erik Lundgren' }).waitFor()
+  await page.getByLabel('Reason', { exact: true }).fill('request 89')
+  await page.getByLabel('Type 2 to confirm').fill('2')
+  expect(await confirmButton.isDisabled()).toBe(true)
+
+  await page.getByLabel('Keep them').click()
+  await page.getByText('1 never delivered').waitFor()
+  await page.getByText('--partial-matches keep').waitFor()
+  await page.getByLabel('Reason', { exact: true }).fill('request 89')
+  await confirmButton.click()
+
+  await page.getByText('1 event erased, 1 of them never delivered. No whole matches remain.').waitFor()
+  expect(await incident.query(`SELECT payload FROM outbox.events WHERE event_type = 'Named'`)).toEqual([
+    { payload: '["Erik Lundgren"]' },
+  ])
+})
+
+test("the console's Erase page requires a type for a number that matches two aggregate types", async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, aggregate_type, aggregate_id, payload, available_at)
+    VALUES ('Numbered', 'customer', '7701', '{}', '2100-01-01'), ('Numbered', 'order', '7701', '{}', '2100-01-01')`)
+
+  await open('#/erase')
+  await page.getByLabel('Erase by').selectOption('aggregateId')
+  await page.getByRole('textbox', { name: 'Aggregate ID' }).fill('7701')
+  await page.getByRole('button', { name: 'Preview' }).click()
+  await page.getByLabel('Reason', { exact: true }).fill('request 90')
+  await page.getByLabel('Type 2 to confirm').fill('2')
+
+  await page.getByRole('alert').getByText('"customer", "order". Specify Aggregate type').waitFor()
+  expect(await page.getByRole('button', { name: 'Erase permanently' }).isDisabled()).toBe(true)
+})
+
 test('the CLI command in the Replay dialog finishes a stopped replay without duplicates', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, destination, payload)
     SELECT 'BonusEarned', 'bus', '{}' FROM generate_series(1, 1001)`)

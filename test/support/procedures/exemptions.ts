@@ -66,7 +66,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
   // These show the output of single commands.
   "guide/personal-data.md#Erase a person's events": {
     test: 'scripts/transcripts.ts',
-    commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --aggregate c-1042 --reason "request 88"'],
+    commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --containing c-1042 --partial-matches keep --reason "request 88"'],
   },
   'reference/cli.md#Change events': {
     test: 'scripts/transcripts.ts',

@@ -1,5 +1,5 @@
--- Returns an erasure's progress as JSON text with the fields "done", "erased", "undelivered" and
--- "waiting", or NULL if the erasure hasn't started.
+-- Returns an erasure's progress as JSON text with the fields "done", "erased", "undelivered",
+-- "waiting" and optionally "aggregateTypes", or NULL if the erasure hasn't started.
 --
 -- Services call this function by name, so its statements must never change.
 CREATE FUNCTION outbox.erase_progress(p_request LONGTEXT)

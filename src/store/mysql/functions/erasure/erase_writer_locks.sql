@@ -7,7 +7,7 @@ CREATE PROCEDURE outbox.erase_writer_locks(p_selector JSON, INOUT p_after TEXT, 
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_page_rows INT DEFAULT 100000;
-  -- Treat both sigmas as equal, as mentions() does.
+  -- Treat both sigmas as equal, as contains_text() does.
   DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
   DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 

@@ -16,12 +16,14 @@ BEGIN
   DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
   -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
-  DECLARE c_backslash CHAR(1) DEFAULT CHAR(92 USING utf8mb4);
+  DECLARE c_backslash BINARY(1) DEFAULT CHAR(92);
   DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
   DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  DECLARE v_lowercase BLOB DEFAULT LOWER(v_value);
+  DECLARE v_is_whole BOOLEAN DEFAULT JSON_VALUE(p_selector, '$.partialMatches') <=> 'keep';
   DECLARE v_has_sigma BOOLEAN DEFAULT LOCATE(c_sigma, LOWER(v_value)) > 0 OR LOCATE(c_final_sigma, v_value) > 0;
   -- Search for each spelling (see spellings.sql) separately so that each search can follow the
   -- index order.
@@ -60,8 +62,9 @@ BEGIN
         LIMIT c_batch_events
       ) page;
 
-      -- Stored functions are slow, so call mentions() only if the text contains a backslash or the
-      -- value contains a sigma, which has two lowercase forms.
+      -- Stored functions are slow, so call contains_text() only if the text contains the value or a
+      -- backslash, or the value contains a sigma, which has two lowercase forms. Comparing bytes is
+      -- much faster than comparing characters.
       SELECT JSON_ARRAYAGG(page.id)
       INTO v_found
       FROM (
@@ -77,14 +80,18 @@ BEGIN
       ) page
       WHERE
         IF(
-          v_has_sigma OR LOCATE(c_backslash, page.payload) > 0,
-          mentions(page.payload, v_value),
-          LOCATE(LOWER(v_value), LOWER(page.payload))
+          v_has_sigma
+            OR LOCATE(c_backslash, CAST(page.payload AS BINARY)) > 0
+            OR LOCATE(v_lowercase, CAST(LOWER(page.payload) AS BINARY)) > 0,
+          contains_text(page.payload, v_value, v_is_whole),
+          FALSE
         )
         OR IF(
-          v_has_sigma OR LOCATE(c_backslash, page.rest) > 0,
-          mentions(page.rest, v_value),
-          LOCATE(LOWER(v_value), LOWER(page.rest))
+          v_has_sigma
+            OR LOCATE(c_backslash, CAST(page.rest AS BINARY)) > 0
+            OR LOCATE(v_lowercase, CAST(LOWER(page.rest) AS BINARY)) > 0,
+          contains_text(page.rest, v_value, v_is_whole),
+          FALSE
         );
 
       SET p_ids = COALESCE(JSON_MERGE_PRESERVE(p_ids, v_found), p_ids, v_found);

@@ -22,6 +22,7 @@ BEGIN
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
   DECLARE v_values JSON DEFAULT spellings(v_value);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
+  DECLARE v_is_whole BOOLEAN DEFAULT JSON_VALUE(p_selector, '$.partialMatches') <=> 'keep';
   DECLARE v_table VARCHAR(20) DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.table')), 'held_rows');
   DECLARE v_after_number BIGINT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.number')), 0);
   DECLARE v_page_size INT;
@@ -41,9 +42,9 @@ BEGIN
           WHEN 'aggregateId' THEN
             COALESCE(page.aggregate_id MEMBER OF (v_values), page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
             AND (v_type IS NULL OR COALESCE(page.aggregate_type = v_type, page.source_row IS NOT NULL))
-          ELSE mentions(
-            CONCAT_WS(c_newline, page.other_columns, page.aggregate_type, page.aggregate_id, page.ordering_key), v_value
-          ) OR mentions(page.payload, v_value) OR mentions(page.source_row, v_value)
+          ELSE contains_text(
+            CONCAT_WS(c_newline, page.other_columns, page.aggregate_type, page.aggregate_id, page.ordering_key), v_value, v_is_whole
+          ) OR contains_text(page.payload, v_value, v_is_whole) OR contains_text(page.source_row, v_value, v_is_whole)
         END,
         'match',
         'other'

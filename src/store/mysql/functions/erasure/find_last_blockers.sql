@@ -28,6 +28,7 @@ BEGIN
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
   DECLARE v_spellings JSON DEFAULT spellings(v_value);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
+  DECLARE v_is_whole BOOLEAN DEFAULT JSON_VALUE(p_selector, '$.partialMatches') <=> 'keep';
   DECLARE v_destination, v_key VARCHAR(255);
   DECLARE v_name TEXT;
   DECLARE v_page JSON;
@@ -119,13 +120,14 @@ BEGIN
             WHEN 'aggregateId' THEN
               event.aggregate_id MEMBER OF (v_spellings) AND (v_type IS NULL OR event.aggregate_type = v_type)
             WHEN 'orderingKey' THEN event.ordering_key MEMBER OF (v_spellings)
-            ELSE mentions(event.payload, v_value) OR mentions(
+            ELSE contains_text(event.payload, v_value, v_is_whole) OR contains_text(
               CONCAT_WS(
                 CHAR(10 USING utf8mb4),
                 event.headers, event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key,
                 event.idempotency_key
               ),
-              v_value
+              v_value,
+              v_is_whole
             )
           END
         ORDER BY follower.seq

@@ -2,6 +2,8 @@
 --   events, undelivered, queued   The counts for this batch.
 --   sample                        Up to 10 event IDs.
 --   ids, refused, held            The batch's events and its rows from adopted tables.
+--   partial                       The ids, refused and held that are partial matches, even if the
+--                                 selector keeps them, and the audit entries with a partial match.
 --   after                         The next call's p_after, or null after the last batch.
 --
 -- For the first call, specify NULL for p_after.
@@ -14,16 +16,20 @@ READS SQL DATA
 BEGIN
   DECLARE v_selector JSON DEFAULT read_selector(p_selector);
   DECLARE v_after TEXT DEFAULT p_after;
-  DECLARE v_ids, v_refused, v_held, v_counts JSON;
+  DECLARE v_ids, v_refused, v_held, v_entries, v_counts JSON;
+  DECLARE v_partial JSON DEFAULT JSON_OBJECT();
   DECLARE v_adopted INT;
 
-  -- Search the events first, and then the rows from adopted tables. The cursor has a "table" field
-  -- only during the second search.
-  IF JSON_EXTRACT(p_after, '$.table') IS NULL THEN
-    CALL find_erasable(v_selector, v_after, v_ids);
+  CALL find_matches(JSON_REMOVE(v_selector, '$.partialMatches'), v_after, v_ids, v_refused, v_held, v_entries);
+
+  IF JSON_CONTAINS_PATH(v_selector, 'one', '$.containing') THEN
+    SET v_partial = select_partial_matches(JSON_UNQUOTE(JSON_EXTRACT(v_selector, '$.value')), v_ids, v_refused, v_held);
   END IF;
-  IF v_after IS NULL OR JSON_EXTRACT(p_after, '$.table') IS NOT NULL THEN
-    CALL find_erasable_rows(v_selector, v_after, v_refused, v_held);
+
+  IF JSON_VALUE(v_selector, '$.partialMatches') = 'keep' THEN
+    SET v_ids = remove_items(v_ids, JSON_EXTRACT(v_partial, '$.ids'));
+    SET v_refused = remove_items(v_refused, JSON_EXTRACT(v_partial, '$.refused'));
+    SET v_held = remove_items(v_held, JSON_EXTRACT(v_partial, '$.held'));
   END IF;
   SET v_adopted = COALESCE(JSON_LENGTH(v_refused), 0) + COALESCE(JSON_LENGTH(v_held), 0);
 
@@ -41,6 +47,7 @@ BEGIN
     'ids', v_ids,
     'refused', v_refused,
     'held', v_held,
+    'partial', JSON_SET(v_partial, '$.entries', v_entries),
     'after', v_after
   )
   INTO v_counts

@@ -3,7 +3,8 @@
 --   ids           1 to 100 event IDs.
 --   aggregateId   An aggregate ID. To narrow the match, you can add aggregateType.
 --   orderingKey   An ordering key.
---   containing    Text to find in the payload, the headers or another column.
+--   containing    Text to find in the payload, the headers or another column. To decide about text
+--                 inside a longer word or address, add partialMatches with "erase" or "keep".
 --
 -- Returns the selector with these additional fields:
 --   by        The name of the specified field.
@@ -21,8 +22,14 @@ BEGIN
 
   DECLARE v_selector JSON DEFAULT IF(JSON_VALID(p_selector), p_selector, '{}');
   DECLARE v_has_type BOOLEAN DEFAULT JSON_CONTAINS_PATH(v_selector, 'all', '$.aggregateId', '$.aggregateType');
-  DECLARE v_fields JSON DEFAULT JSON_KEYS(IF(v_has_type, JSON_REMOVE(v_selector, '$.aggregateType'), v_selector));
-  DECLARE v_by, v_value LONGTEXT;
+  DECLARE v_has_choice BOOLEAN DEFAULT JSON_CONTAINS_PATH(v_selector, 'all', '$.containing', '$.partialMatches');
+  DECLARE v_choice LONGTEXT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(v_selector, '$.partialMatches'));
+  DECLARE v_fields JSON DEFAULT JSON_KEYS(CASE
+    WHEN v_has_type THEN JSON_REMOVE(v_selector, '$.aggregateType')
+    WHEN v_has_choice THEN JSON_REMOVE(v_selector, '$.partialMatches')
+    ELSE v_selector
+  END);
+  DECLARE v_by, v_value, v_pattern LONGTEXT;
   DECLARE v_problem VARCHAR(128);
 
   SET v_by = JSON_UNQUOTE(JSON_EXTRACT(v_fields, '$[0]'));
@@ -32,11 +39,13 @@ BEGIN
     IF NOT JSON_SCHEMA_VALID(c_ids, JSON_EXTRACT(v_selector, '$.ids')) THEN
       SET v_problem = 'ids must be an array of 1 to 100 strings of up to 36 characters';
     END IF;
+  ELSEIF v_choice NOT IN ('erase', 'keep') THEN
+    SET v_problem = 'partialMatches must be erase or keep';
   ELSEIF NOT JSON_SCHEMA_VALID(JSON_OBJECT('additionalProperties', c_text), v_selector) THEN
     SET v_problem = CONCAT(v_by, IF(v_has_type, ' and aggregateType', ''), ' must be a string of 1 to 255 characters');
   ELSE
     SET v_value = JSON_UNQUOTE(JSON_EXTRACT(v_selector, CONCAT('$.', v_by)));
-    -- mentions() ignores backslashes, so they don't count toward the minimum length. It also
+    -- contains_text() ignores backslashes, so they don't count toward the minimum length. It also
     -- doesn't decode escaped control characters, so reject a value that contains a control
     -- character.
     IF v_by = 'containing' AND (
@@ -60,9 +69,10 @@ BEGIN
     SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = v_problem;
   END IF;
 
-  RETURN JSON_MERGE_PATCH(v_selector, JSON_OBJECT(
-    'by', v_by,
-    'value', v_value,
-    'pattern', value_pattern(IF(v_by = 'ids', JSON_EXTRACT(v_selector, '$.ids'), JSON_ARRAY(v_value)), v_by <> 'containing')
-  ));
+  SET v_pattern = value_pattern(IF(v_by = 'ids', JSON_EXTRACT(v_selector, '$.ids'), JSON_ARRAY(v_value)), v_by <> 'containing');
+  IF v_choice = 'keep' THEN
+    SET v_pattern = whole_pattern(v_value, v_pattern);
+  END IF;
+
+  RETURN JSON_MERGE_PATCH(v_selector, JSON_OBJECT('by', v_by, 'value', v_value, 'pattern', v_pattern));
 END

@@ -9,6 +9,7 @@ BEGIN
   DECLARE c_page_rows INT DEFAULT 2000;
 
   DECLARE v_ids JSON DEFAULT JSON_EXTRACT(p_selector, '$.ids');
+  DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
   DECLARE v_after BIGINT DEFAULT COALESCE(p_after, 0);
   DECLARE v_entries JSON;
 
@@ -38,7 +39,19 @@ BEGIN
   INTO v_entries
   FROM JSON_TABLE(v_entries, '$[*]' COLUMNS (id BIGINT PATH '$')) item
   STRAIGHT_JOIN audit entry FORCE INDEX (PRIMARY)
-    ON entry.id = item.id;
+    ON entry.id = item.id
+  -- Skip an entry that selected this aggregate ID but changed only the events of another type.
+  WHERE NOT IF(
+    JSON_EXTRACT(entry.filter, '$.aggregateId') = JSON_EXTRACT(p_selector, '$.aggregateId'),
+    (
+      SELECT COUNT(*) = entry.events AND MAX(event.aggregate_type <> v_type) IS TRUE
+      FROM audit_events changed FORCE INDEX (audit_act)
+      LEFT JOIN events event FORCE INDEX (PRIMARY)
+        ON event.id = changed.event_id
+      WHERE changed.act_id = entry.id
+    ),
+    FALSE
+  );
 
   UPDATE JSON_TABLE(v_entries, '$[*]' COLUMNS (id BIGINT PATH '$.id', selector JSON PATH '$.selector')) item
   STRAIGHT_JOIN audit entry FORCE INDEX (PRIMARY)

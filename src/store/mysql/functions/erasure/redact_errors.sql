@@ -16,7 +16,7 @@ BEGIN
   DECLARE c_min_value_chars INT DEFAULT 6;
   -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
-  -- Treat both sigmas as equal, as mentions() does.
+  -- Treat both sigmas as equal, as contains_text() does.
   DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
   DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 

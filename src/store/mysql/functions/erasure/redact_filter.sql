@@ -6,7 +6,9 @@ RETURNS JSON
 READS SQL DATA
 BEGIN
   DECLARE c_nil_id CHAR(36) DEFAULT '00000000-0000-0000-0000-000000000000';
-  DECLARE c_fields JSON DEFAULT JSON_ARRAY('aggregateId', 'orderingKey', 'eventType', 'eventTypes', 'after', 'sourceId');
+  DECLARE c_fields JSON DEFAULT JSON_ARRAY(
+    'aggregateId', 'orderingKey', 'eventType', 'eventTypes', 'after', 'sourceId', 'aggregateTypes'
+  );
 
   DECLARE v_filter JSON DEFAULT p_filter;
   DECLARE v_index INT DEFAULT 0;
@@ -39,6 +41,15 @@ BEGIN
     FROM JSON_TABLE(p_filter, '$.next.batch[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
     STRAIGHT_JOIN queue queued FORCE INDEX (queue_event)
       ON queued.event_id = item.id;
+  END IF;
+
+  -- An erasure that stopped after its check still lists the events that it found.
+  IF JSON_EXTRACT(v_filter, '$.next.found') IS NOT NULL THEN
+    SELECT IF(COUNT(*) < JSON_LENGTH(p_filter, '$.next.found'), JSON_REMOVE(v_filter, '$.next'), v_filter)
+    INTO v_filter
+    FROM JSON_TABLE(p_filter, '$.next.found[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+    STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+      ON event.id = item.id;
   END IF;
 
   RETURN v_filter;

@@ -1,10 +1,17 @@
 -- Performs the next step of an erasure and returns the result of erase_progress(). Call it
 -- repeatedly with the same arguments, each time in a separate transaction, until "done" is true.
--- Services call this function, so its parameters and result must never change.
+-- Services call this function, so its parameters and its result's fields must never change.
 --
 -- For p_selector, see read_selector.sql. p_request must be a new UUID for each erasure. The
 -- request's audit entry stores the counts and the cursor, so the call is safe to repeat after a
 -- lost response. The entry doesn't store the selector's value.
+--
+-- If the selector could match someone else, the erasure starts with the "check" step, which searches
+-- without deleting anything. It raises an error for a partial match that the selector doesn't decide
+-- about. If a numeric aggregate ID has multiple types, it saves them in the progress, and the
+-- "ambiguous" step raises the error. Later batches get the same tests because they can have new
+-- matches. To save a search, the check remembers its first matches, and the "found" step erases them
+-- and continues from the "resume" cursor.
 --
 -- The "events" step erases the matching events. The "errors", "failures", "audit" and "others" steps
 -- form a sweep, which removes the selector's value from errors, the audit log and other data that
@@ -25,6 +32,7 @@ DECLARE
   c_outbox_locks CONSTANT integer := 1869968482;
   c_repair_lock  CONSTANT integer := -1;
   c_wait_seconds CONSTANT numeric := 0.25;
+  c_max_found    CONSTANT integer := 500;
   c_setting      CONSTANT text := 'outbox.erased_in_transaction';
   c_padding      CONSTANT text := E'[\\s\\u00a0\\u00ad\\u1680\\u2000-\\u200f\\u2028-\\u202f\\u205f-\\u206f\\u3000\\ufeff]+';
   v_selector     jsonb := read_selector(p_selector);
@@ -33,6 +41,9 @@ DECLARE
     FROM jsonb_each_text(v_selector - 'ids' - 'value' - 'pattern') AS field
   );
   v_fingerprint  text := left(encode(sha256(convert_to(concat(p_request, v_selector), 'UTF8')), 'hex'), 8);
+  v_is_undecided boolean := v_selector ->> 'by' = 'containing' AND v_selector -> 'partialMatches' IS NULL;
+  v_is_untyped   boolean := v_selector ->> 'by' = 'aggregateId' AND v_selector -> 'aggregateType' IS NULL;
+  v_is_numeric   boolean := v_is_untyped AND v_selector ->> 'value' !~ '[^0-9]';
   v_entry        audit%ROWTYPE;
   v_state        jsonb;
   v_step         text;
@@ -40,6 +51,13 @@ DECLARE
   v_is_swept     boolean;
   v_waiting      integer;
   v_ids          uuid[];
+  v_refused_rows bigint[];
+  v_held_rows    bigint[];
+  v_sources      text[];
+  v_entries      bigint[];
+  v_types        jsonb;
+  v_found        uuid[];
+  v_resume       text;
   v_positions    jsonb;
   v_blockers     text[];
   v_free_ids     uuid[];
@@ -89,16 +107,37 @@ BEGIN
 
   -- A finished erasure has no cursor, so repeating its request starts over. The fingerprint of the
   -- selector was part of the cursor, so a changed selector cannot be detected.
-  v_step := COALESCE(v_state #>> '{next,step}', 'events');
+  v_step := COALESCE(v_state #>> '{next,step}', CASE WHEN v_is_undecided OR v_is_numeric THEN 'check' ELSE 'events' END);
   v_after := v_state #>> '{next,after}';
   v_is_swept := COALESCE(CAST(v_state #>> '{next,swept}' AS boolean), false);
-  v_waiting := CAST(v_state ->> 'waiting' AS integer);
+  v_waiting := COALESCE(CAST(v_state ->> 'waiting' AS integer), 0);
+  v_types := v_state -> 'aggregateTypes';
+  v_found := ARRAY(SELECT CAST(jsonb_array_elements_text(v_state #> '{next,found}') AS uuid));
+  v_resume := v_state #>> '{next,resume}';
   v_positions := v_state #> '{next,positions}';
 
   CASE
   -- find_last_blockers() ran out of time in the previous call, so continue with the same batch.
   WHEN v_positions IS NOT NULL THEN
     v_ids := ARRAY(SELECT CAST(jsonb_array_elements_text(v_state #> '{next,batch}') AS uuid));
+  WHEN v_step = 'check' THEN
+    SELECT *
+    INTO v_ids, v_refused_rows, v_held_rows, v_sources, v_entries, v_after
+    FROM find_matches(v_selector, v_after);
+
+    IF cardinality(v_found || v_ids) > c_max_found THEN
+      v_resume := COALESCE(v_resume, v_state #>> '{next,after}');
+    ELSIF v_resume IS NULL THEN
+      v_found := v_found || v_ids;
+    END IF;
+  WHEN v_step = 'ambiguous' THEN
+    RAISE invalid_parameter_value
+    USING MESSAGE = 'the ID has multiple aggregate types, so set aggregateType to one of ' || CAST(v_types AS text);
+  WHEN v_step = 'found' THEN
+    v_step := 'events';
+    v_ids := v_found;
+    v_after := v_resume;
+    v_waiting := 0;
   WHEN v_step = 'events' THEN
     IF v_after IS NULL THEN
       v_waiting := 0;
@@ -115,17 +154,19 @@ BEGIN
     SELECT swept.held, swept.next_after
     INTO v_held, v_after
     FROM redact_failures(v_selector, CAST(v_after AS uuid)) AS swept;
+  WHEN v_step = 'audit' AND v_is_undecided THEN
+    -- Redact only whole matches because an entry can commit between these statements.
+    v_entries := (find_partial_entries(v_selector ->> 'value', CAST(v_after AS bigint))).entries;
+    v_after := redact_audit(
+      read_selector(CAST(CAST(p_selector AS jsonb) || '{"partialMatches": "keep"}' AS text)),
+      CAST(v_after AS bigint)
+    );
   WHEN v_step = 'audit' THEN
     v_after := redact_audit(v_selector, CAST(v_after AS bigint));
   WHEN v_step = 'others' THEN
-    SELECT batch.erased, batch.erased, batch.next_after
-    INTO v_erased, v_undelivered, v_after
-    FROM erase_rows(v_selector, v_after) AS batch;
-
-    IF v_after IS NULL THEN
-      PERFORM redact_format1(v_selector, '{}');
-      PERFORM redact_destinations(v_selector);
-    END IF;
+    SELECT *
+    INTO v_refused_rows, v_held_rows, v_sources, v_after
+    FROM find_erasable_rows(v_selector, v_after);
   WHEN v_step = 'trimmed' THEN
     SELECT page.ids, page.next_after
     INTO v_ids, v_after
@@ -137,7 +178,36 @@ BEGIN
     END IF;
   END CASE;
 
-  IF cardinality(v_ids) > 0 THEN
+  IF v_is_undecided THEN
+    PERFORM
+    FROM select_partial_matches(v_selector ->> 'value', v_ids, v_refused_rows, v_held_rows, v_sources) AS batch
+    WHERE num_nonnulls(batch.ids, batch.refused, batch.held, v_entries) > 0;
+
+    IF FOUND THEN
+      RAISE invalid_parameter_value
+      USING MESSAGE = 'the text is also inside a longer word or address, so review a dry run and set partialMatches to erase or keep';
+    END IF;
+  END IF;
+
+  IF v_is_untyped THEN
+    v_types := add_aggregate_types(v_types, v_ids, v_refused_rows, v_held_rows, v_sources);
+  END IF;
+
+  -- Let the check finish so that the error lists all types.
+  IF v_is_numeric AND (v_step <> 'check' OR v_after IS NULL)
+    AND (SELECT count(name) FROM jsonb_array_elements_text(v_types) AS name) > 1
+  THEN
+    v_step := 'ambiguous';
+    v_positions := NULL;
+  ELSIF v_step = 'others' THEN
+    v_erased := delete_erasable_rows(v_refused_rows, v_held_rows, v_sources);
+    v_undelivered := v_erased;
+
+    IF v_after IS NULL THEN
+      PERFORM redact_format1(v_selector, '{}');
+      PERFORM redact_destinations(v_selector);
+    END IF;
+  ELSIF v_step <> 'check' AND cardinality(v_ids) > 0 THEN
     SELECT *
     INTO v_positions, v_blockers
     FROM find_last_blockers(v_ids, v_selector, v_positions);
@@ -155,8 +225,9 @@ BEGIN
   v_is_swept := v_is_swept AND v_held = 0;
   v_waiting := v_waiting + v_held;
 
-  IF v_after IS NULL AND v_positions IS NULL THEN
+  IF v_after IS NULL AND v_positions IS NULL AND v_step <> 'ambiguous' THEN
     v_step := CASE
+      WHEN v_step = 'check' THEN 'found'
       WHEN v_step = 'errors' THEN 'failures'
       WHEN v_step = 'failures' THEN 'audit'
       WHEN v_step = 'audit' THEN 'others'
@@ -173,12 +244,15 @@ BEGIN
     'erased', CAST(v_state ->> 'erased' AS bigint) + v_erased,
     'undelivered', CAST(v_state ->> 'undelivered' AS bigint) + v_undelivered,
     'waiting', v_waiting,
+    'aggregateTypes', v_types,
     'done', v_step IS NULL,
     'next', CASE WHEN v_step IS NOT NULL THEN jsonb_build_object(
       'step', v_step,
       'after', v_after,
       'swept', v_is_swept,
       'fingerprint', v_fingerprint,
+      'found', CASE WHEN v_step IN ('check', 'found') THEN v_found END,
+      'resume', CASE WHEN v_step IN ('check', 'found') THEN v_resume END,
       'positions', v_positions,
       'batch', CASE WHEN v_positions IS NOT NULL THEN v_ids END
     ) END

@@ -1,5 +1,5 @@
--- Returns an erasure's progress as JSON text with the fields "done", "erased", "undelivered" and
--- "waiting", or null if the erasure hasn't started.
+-- Returns an erasure's progress as JSON text with the fields "done", "erased", "undelivered",
+-- "waiting" and optionally "aggregateTypes", or null if the erasure hasn't started.
 --
 -- Services call this function, so its parameters must never change.
 CREATE OR REPLACE FUNCTION erase_progress(p_request uuid)

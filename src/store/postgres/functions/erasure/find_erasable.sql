@@ -16,7 +16,12 @@ DECLARE
   -- A text search stops reading pages at this time, which is well within the Data API timeout even
   -- with large payloads.
   c_until        CONSTANT timestamptz := clock_timestamp() + interval '1 second';
+  c_backslash    CONSTANT text := chr(92);
   v_text         text := p_selector ->> 'containing';
+  v_lowercase    text := lower(v_text);
+  -- In UTF-8, both lowercase forms of sigma start with this byte.
+  v_has_sigma    boolean := position(decode('cf', 'hex') IN convert_to(v_lowercase, 'UTF8')) > 0;
+  v_is_whole     boolean := (p_selector ->> 'partialMatches' = 'keep') IS TRUE;
   -- Search for each spelling (see spellings.sql) separately so that each search can follow the
   -- index order.
   v_spellings    text[] := spellings(COALESCE(p_selector ->> 'aggregateId', p_selector ->> 'orderingKey'));
@@ -46,13 +51,18 @@ BEGIN
       SELECT
         count(*),
         (array_agg(page.id ORDER BY page.id))[1],
-        ids || array_agg(page.id) FILTER (WHERE mentions(page.payload, v_text) OR mentions(page.other_columns, v_text))
+        -- Most events cannot match, so avoid the cost of calling a function for them.
+        ids || array_agg(page.id) FILTER (
+          WHERE CASE
+            WHEN v_has_sigma OR strpos(page.content, c_backslash) > 0 OR strpos(lower(page.content), v_lowercase) > 0
+            THEN contains_text(page.content, v_text, v_is_whole)
+          END
+        )
       INTO v_page_size, v_after_id, ids
       FROM (
         SELECT
           id,
-          payload,
-          concat_ws(chr(10), headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key) AS other_columns
+          concat_ws(chr(10), payload, headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key) AS content
         FROM events
         WHERE v_after_id IS NULL OR id < v_after_id
         ORDER BY id DESC

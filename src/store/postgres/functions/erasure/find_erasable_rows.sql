@@ -35,6 +35,7 @@ DECLARE
   v_spellings    text[] := spellings(v_value);
   v_type         text := p_selector ->> 'aggregateType';
   v_pattern      text := p_selector ->> 'pattern';
+  v_is_whole     boolean := (p_selector ->> 'partialMatches' = 'keep') IS TRUE;
   v_numbers      bigint[] := '{}';
   v_page_size    integer;
 BEGIN
@@ -74,9 +75,10 @@ BEGIN
           WHEN 'orderingKey' THEN COALESCE(ordering_key = ANY (v_spellings), source_row ~* v_pattern)
           WHEN 'aggregateId' THEN COALESCE(aggregate_id = ANY (v_spellings), source_row ~* v_pattern)
             AND (v_type IS NULL OR COALESCE(aggregate_type = v_type, source_row IS NOT NULL))
-          ELSE mentions(
+          ELSE contains_text(
             concat_ws(chr(10), payload, source_row, other_columns, aggregate_type, aggregate_id, ordering_key),
-            v_value
+            v_value,
+            v_is_whole
           )
         END AS is_match
       FROM page

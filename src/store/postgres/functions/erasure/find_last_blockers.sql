@@ -34,6 +34,7 @@ DECLARE
   v_value       text := p_selector ->> 'value';
   v_spellings   text[] := spellings(v_value);
   v_type        text := p_selector ->> 'aggregateType';
+  v_is_whole    boolean := (p_selector ->> 'partialMatches' = 'keep') IS TRUE;
   v_blocker     record;
   v_reroutes    bigint := recent_reroutes();
   v_position    bigint;
@@ -104,9 +105,10 @@ BEGIN
           SELECT CASE v_by
             WHEN 'aggregateId' THEN aggregate_id = ANY (v_spellings) AND (v_type IS NULL OR aggregate_type = v_type)
             WHEN 'orderingKey' THEN ordering_key = ANY (v_spellings)
-            ELSE mentions(payload, v_value) OR mentions(
-              concat_ws(chr(10), headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key),
-              v_value
+            ELSE contains_text(
+              concat_ws(chr(10), payload, headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key),
+              v_value,
+              v_is_whole
             )
           END
           FROM events

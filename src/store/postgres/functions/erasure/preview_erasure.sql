@@ -3,6 +3,8 @@
 --                                 adopted tables.
 --   sample                        Up to 10 event IDs.
 --   ids, refused, held            The batch's events and its rows from adopted tables.
+--   partial                       The ids, refused and held that are partial matches, even if the
+--                                 selector keeps them, and the audit entries with a partial match.
 --   after                         The next call's p_after, or null after the last batch.
 --
 -- For the first call, specify null for p_after.
@@ -18,23 +20,23 @@ SET jit = off
 AS $$
 DECLARE
   v_selector jsonb := read_selector(p_selector);
-  v_after    text := p_after;
-  v_ids      uuid[];
-  v_refused  bigint[] := '{}';
-  v_held     bigint[] := '{}';
+  v_batch    record := find_matches(v_selector - 'partialMatches', p_after);
+  v_ids      uuid[] := v_batch.ids;
+  v_refused  bigint[] := COALESCE(v_batch.refused, '{}');
+  v_held     bigint[] := COALESCE(v_batch.held, '{}');
+  v_partial  record;
   v_adopted  integer;
 BEGIN
-  -- Search the events first, and then the rows from adopted tables. Only a cursor from
-  -- find_erasable_rows() has a table field.
-  IF CAST(p_after AS json) ->> 'table' IS NULL THEN
-    SELECT batch.ids, batch.next_after
-    INTO v_ids, v_after
-    FROM find_erasable(v_selector, p_after) AS batch;
-  END IF;
-  IF v_after IS NULL OR CAST(p_after AS json) ->> 'table' IS NOT NULL THEN
-    SELECT batch.refused, batch.held, batch.next_after
-    INTO v_refused, v_held, v_after
-    FROM find_erasable_rows(v_selector, v_after) AS batch;
+  -- The fields are null for other selectors.
+  SELECT *
+  INTO v_partial
+  FROM select_partial_matches(v_selector ->> 'value', v_ids, v_refused, v_held, v_batch.sources)
+  WHERE v_selector ->> 'by' = 'containing';
+
+  IF v_selector ->> 'partialMatches' = 'keep' THEN
+    v_ids := ARRAY(SELECT unnest(v_ids) EXCEPT SELECT unnest(v_partial.ids));
+    v_refused := ARRAY(SELECT unnest(v_refused) EXCEPT SELECT unnest(v_partial.refused));
+    v_held := ARRAY(SELECT unnest(v_held) EXCEPT SELECT unnest(v_partial.held));
   END IF;
   v_adopted := cardinality(v_refused) + cardinality(v_held);
 
@@ -49,7 +51,10 @@ BEGIN
       'ids', array_agg(id),
       'refused', v_refused,
       'held', v_held,
-      'after', v_after
+      'partial', json_build_object(
+        'ids', v_partial.ids, 'refused', v_partial.refused, 'held', v_partial.held, 'entries', v_batch.entries
+      ),
+      'after', v_batch.next_after
     )
     FROM events
     WHERE id = ANY (v_ids)

@@ -8,5 +8,8 @@ AS $$
 DECLARE
   v_text text := regexp_replace(p_text, p_selector ->> 'pattern', '[erased]', 'gi');
 BEGIN
-  RETURN CASE WHEN mentions(v_text, p_selector ->> 'containing') THEN '[erased]' ELSE v_text END;
+  IF contains_text(v_text, p_selector ->> 'containing', (p_selector ->> 'partialMatches' = 'keep') IS TRUE) THEN
+    RETURN '[erased]';
+  END IF;
+  RETURN v_text;
 END $$;

@@ -34,7 +34,12 @@ BEGIN
     AND (
       redact(reason, p_selector) <> reason
       OR redact_filter(CAST(filter AS jsonb), p_selector, v_ids) <> CAST(filter AS jsonb)
-    );
+    )
+    -- Skip an entry that selected this aggregate ID but changed only the events of another type.
+    AND NOT CASE WHEN filter ->> 'aggregateId' = p_selector ->> 'aggregateId' AND c_nil_id <> ALL (event_ids)
+      THEN EXISTS (SELECT FROM events WHERE id = ANY (event_ids) AND aggregate_type <> p_selector ->> 'aggregateType')
+      ELSE false
+    END;
 
   -- The audit log can still contain the IDs of events that cleanup already deleted.
   PERFORM forget_audited_events(v_ids)

@@ -11,7 +11,7 @@ DECLARE
   v_filter jsonb := p_filter;
   v_field  text;
 BEGIN
-  FOREACH v_field IN ARRAY ARRAY['aggregateId', 'orderingKey', 'eventType', 'eventTypes', 'after', 'sourceId'] LOOP
+  FOREACH v_field IN ARRAY ARRAY['aggregateId', 'orderingKey', 'eventType', 'eventTypes', 'after', 'sourceId', 'aggregateTypes'] LOOP
     IF redact(v_filter ->> v_field, p_selector) <> v_filter ->> v_field THEN
       v_filter := v_filter || jsonb_build_object(
         v_field,
@@ -38,6 +38,17 @@ BEGIN
     WHERE event_id = ANY (ARRAY(SELECT CAST(jsonb_array_elements_text(v_filter #> '{next,batch}') AS uuid)));
 
     IF NOT FOUND THEN
+      v_filter := v_filter - 'next';
+    END IF;
+  END IF;
+
+  -- An erasure that stopped after its check still lists the events that it found.
+  IF v_filter #> '{next,found}' IS NOT NULL THEN
+    PERFORM
+    FROM jsonb_array_elements_text(v_filter #> '{next,found}') AS listed (id)
+    WHERE NOT EXISTS (SELECT FROM events WHERE events.id = CAST(listed.id AS uuid) OFFSET 0);
+
+    IF FOUND THEN
       v_filter := v_filter - 'next';
     END IF;
   END IF;

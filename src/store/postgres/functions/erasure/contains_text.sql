@@ -1,10 +1,11 @@
 -- Returns whether p_text contains p_wanted, ignoring case and JSON escaping. This includes JSON
--- that's nested in a JSON string. p_wanted must not contain control characters.
+-- that's nested in a JSON string. p_wanted must not contain control characters. With p_is_whole, an
+-- occurrence inside a longer word or address doesn't count (see whole_pattern.sql).
 --
 -- The text isn't parsed because jsonb rejects some valid payloads. Instead, this function decodes
--- only the Unicode escapes for characters in p_wanted and drops all other backslashes. It runs for
--- every event, so it omits the SET clause to avoid the overhead per call.
-CREATE OR REPLACE FUNCTION mentions(p_text text, p_wanted text)
+-- only the Unicode escapes for characters in p_wanted and drops all other backslashes. It can run
+-- for every event, so it omits the SET clause to avoid the overhead per call.
+CREATE OR REPLACE FUNCTION contains_text(p_text text, p_wanted text, p_is_whole boolean)
 RETURNS boolean
 LANGUAGE plpgsql
 IMMUTABLE
@@ -14,6 +15,8 @@ DECLARE
   -- A placeholder for the start of a Unicode escape. JSON text cannot contain this control
   -- character unescaped.
   c_escape    CONSTANT text := chr(1);
+  -- A placeholder for p_wanted.
+  c_found     CONSTANT text := chr(3);
   -- Other encodings cannot represent the Greek letters and the other special characters below.
   c_is_utf8   CONSTANT boolean := getdatabaseencoding() = 'UTF8';
   v_text      text := lower(p_text);
@@ -38,11 +41,21 @@ BEGIN
     v_text := replace(v_text, v_final, v_sigma);
   END IF;
 
-  IF (strpos(v_text, c_backslash) > 0) IS NOT TRUE THEN
+  IF (strpos(v_text, c_backslash) > 0) IS NOT TRUE AND (p_is_whole AND strpos(v_text, v_wanted) > 0) IS NOT TRUE THEN
     RETURN (strpos(v_text, v_wanted) > 0) IS TRUE;
   END IF;
 
-  v_text := replace(replace(v_text, c_backslash || 'u', c_escape), c_backslash, '');
+  IF p_is_whole THEN
+    -- The usual match is a complete JSON string, which needs no further work.
+    IF strpos(v_text, '"' || v_wanted || '"') > 0 THEN
+      RETURN true;
+    END IF;
+
+    -- A backslash can separate words, so keep it unless it escapes punctuation.
+    v_text := replace(simplify_escapes(v_text), c_backslash || 'u', c_escape);
+  ELSE
+    v_text := replace(replace(v_text, c_backslash || 'u', c_escape), c_backslash, '');
+  END IF;
 
   IF strpos(v_text, c_escape) > 0 THEN
     IF c_is_utf8 THEN
@@ -82,5 +95,16 @@ BEGIN
     END LOOP;
   END IF;
 
-  RETURN strpos(replace(v_text, c_escape, 'u'), replace(v_wanted, c_backslash, '')) > 0;
+  IF NOT p_is_whole THEN
+    RETURN strpos(replace(v_text, c_escape, 'u'), replace(v_wanted, c_backslash, '')) > 0;
+  END IF;
+
+  v_text := replace(replace(v_text, c_escape, c_backslash || 'u'), c_found, ' ');
+  v_text := replace(v_text, simplify_escapes(v_wanted), c_found);
+  IF strpos(v_text, c_found) = 0 THEN
+    RETURN false;
+  END IF;
+
+  -- ICU lowercases the dotted capital I to an i and a combining dot.
+  RETURN v_text ~ whole_pattern(v_wanted, c_found || E'\\u0307?');
 END $$;
