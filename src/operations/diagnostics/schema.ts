@@ -78,8 +78,8 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
     ...(change ? [`${change.reason}: ${change.sql}`] : []),
     ...(definitions.isComplete ? [] : [definitions.failure ?? UNREADABLE_DEFINITIONS]),
     ...(await findMissingInbox(context, definitions)),
-    ...(await findMissingGrants(context, definitions)),
     ...driftWarnings,
+    ...(await findMissingGrants(context, definitions)),
   ]
   return { ok: true, text: [`version ${meta.schemaVersion}`, ...warnings].join('. Warning: ') }
 }

@@ -19,7 +19,8 @@ const purposes = {
 } as const
 
 interface PendingGrant {
-  readonly purpose: keyof typeof purposes
+  /** An `optional` grant isn't reported. It's for the unnamed inbox, which a user's own table can resemble. */
+  readonly purpose: keyof typeof purposes | 'optional'
   readonly grantee: string
   readonly statement: string
   /** False if the current user is certain to be denied. */
@@ -75,7 +76,11 @@ export async function inspectDerivedGrants(context: MigrationContext): Promise<r
 }
 
 function describeGrants(grants: readonly PendingGrant[]): readonly string[] {
-  return [...Map.groupBy(grants, ({ purpose }) => purpose)].map(([purpose, group]) => {
+  return [...Map.groupBy(grants, ({ purpose }) => purpose)].flatMap(([purpose, group]) => {
+    if (purpose === 'optional') {
+      return []
+    }
+
     const { problem, grantor } = purposes[purpose]
     const grantees = [...new Set(group.map(({ grantee }) => grantee))].join(', ')
     return `${grantees} ${problem}. As ${grantor}, run: ${group.map(({ statement }) => statement).join('; ')}`

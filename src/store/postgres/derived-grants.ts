@@ -31,7 +31,8 @@ const buildSources = (schema: string): string => `outbox AS (
  * An outbox role can read the inbox if and only if it can read `receipts`. This respects `meta.shared_roles` without
  * requiring access to `meta`. The monitor checks only named consumers.
  */
-const buildReaders = (schema: string): string => `SELECT CASE WHEN wanted THEN 'read' ELSE 'revoke' END AS purpose,
+const buildReaders = (schema: string): string => `SELECT
+        CASE WHEN NOT wanted THEN 'revoke' WHEN inbox.relname = 'inbox' THEN 'optional' ELSE 'read' END AS purpose,
         'SELECT ON ' || inbox.name AS privilege, r.oid AS grantee, inbox.owner
       FROM inbox
       JOIN tables receipts ON receipts.relname = 'receipts'
