@@ -92,7 +92,7 @@ export class DeployedService {
     return Math.round((performance.now() - startedAtMs) / 1000)
   }
 
-  /** Ends the `blocked` fault. */
+  /** Ends the `blocked` and `permanent` faults. */
   async releaseBlockedEvents(): Promise<void> {
     await this.#execute('INSERT INTO releases VALUES (now())')
   }

@@ -14,6 +14,8 @@ export type Prerequisite =
   | 'a working rule'
   | 'a working subscription'
   | 'a permanent failure'
+  | 'a dead letter'
+  | 'a lone failure'
   | 'a blocked key'
 
 export type NoteDifference = (difference: Difference) => void

@@ -8,14 +8,17 @@ const MIN_WAIT_SECONDS = 30
 
 /** The blocked ordering key, which is also the prefix of its events' labels. */
 export const BLOCKED_KEY = 'blocked'
+const FAILING_LABEL = `${BLOCKED_KEY}-failing`
+const WAITING_LABELS = [`${BLOCKED_KEY}-waiting-1`, `${BLOCKED_KEY}-waiting-2`]
 /** The labels of the blocked key's events, in order. The first one fails until it's released. */
-export const BLOCKED_LABELS = ['failing', 'waiting-1', 'waiting-2'].map((suffix) => `${BLOCKED_KEY}-${suffix}`)
+export const BLOCKED_LABELS = [FAILING_LABEL, ...WAITING_LABELS]
 export const PERMANENT_LABEL = 'permanent'
 
 /** The direct consumer's failures that take minutes to reach an alarm. They last while other checks run. */
 export class SlowFailures {
   readonly #service: DeployedService
   #alarmDeadlineMs = 0
+  #blockedAtMs = Infinity
   permanentEventId = ''
 
   constructor(service: DeployedService) {
@@ -27,13 +30,19 @@ export class SlowFailures {
     return Math.max(MIN_WAIT_SECONDS, Math.round((this.#alarmDeadlineMs - performance.now()) / 1000))
   }
 
-  /** SQS might omit a failing message from its age metric, so the alarm needs messages that wait behind it. */
+  /** How long the blocked key's first event has been failing. */
+  get blockedSeconds(): number {
+    return (performance.now() - this.#blockedAtMs) / 1000
+  }
+
   async blockKey(): Promise<void> {
-    const events = BLOCKED_LABELS.map((label, index): ScriptedEvent => {
-      const event = { eventType: EVENT_TYPES.direct.undeclared, orderingKey: BLOCKED_KEY, label }
-      return index === 0 ? { ...event, fault: 'blocked' } : event
-    })
-    await this.#service.write(...events)
+    await this.#service.write({ ...buildBlockedEvent(FAILING_LABEL), fault: 'blocked' })
+    this.#blockedAtMs = performance.now()
+  }
+
+  /** SQS might omit a failing message from its age metric, so the alarm needs messages that wait behind it. */
+  async writeWaitingEvents(): Promise<void> {
+    await this.#service.write(...WAITING_LABELS.map(buildBlockedEvent))
     this.#restartAlarmDeadline()
   }
 
@@ -47,4 +56,8 @@ export class SlowFailures {
   #restartAlarmDeadline(): void {
     this.#alarmDeadlineMs = performance.now() + ALARM_SECONDS * 1000
   }
+}
+
+function buildBlockedEvent(label: string): ScriptedEvent {
+  return { eventType: EVENT_TYPES.direct.undeclared, orderingKey: BLOCKED_KEY, label }
 }

@@ -5,6 +5,7 @@ import type { Check } from '../runner.js'
 import { SlowFailures } from '../slow-failures.js'
 import type { ThrowawayStack } from '../stack.js'
 import { buildConsumerCheck, buildServiceCheck } from './consumer.js'
+import { buildLoneFailureCheck } from './lone-failure.js'
 import { buildOrderingCheck } from './ordering.js'
 import {
   buildAlarmCheck,
@@ -16,6 +17,7 @@ import {
   buildRollbackCheck,
   buildRotationCheck,
 } from './relay.js'
+import { buildRepairCheck } from './repair.js'
 import { buildSlowFailuresCheck } from './slow-failures.js'
 import { buildTimingsCheck } from './timings.js'
 
@@ -35,10 +37,13 @@ export function buildChecks(stack: ThrowawayStack, programs: Programs, signal: A
     buildAlarmCheck(context),
     buildDataApiCheck(context),
     buildRotationCheck(context),
+    // This leaves the next three checks for the alarm to notice the events that it adds.
+    buildLoneFailureCheck(context),
     buildOrderingCheck(context),
     buildRollbackCheck(context),
     buildPayloadCheck(context),
     buildSlowFailuresCheck(context),
+    buildRepairCheck(context),
     buildMaintenanceCheck(context),
     // By now, nothing else competes for the cluster or for Lambda's concurrency.
     buildTimingsCheck(context),

@@ -120,7 +120,7 @@ export function buildConsumerCheck(context: Context): Check {
       {
         expected: "a blocked key doesn't stop other events",
         requires: 'a working consumer',
-        provides: 'a blocked key',
+        provides: 'a lone failure',
         run: () => failAndContinue(() => slowFailures.blockKey(), 'after-blocked'),
       },
       {

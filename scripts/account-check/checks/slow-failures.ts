@@ -27,6 +27,7 @@ export function buildSlowFailuresCheck(context: Context): Check {
       {
         expected: 'the event that fails permanently reaches the dead-letter queue',
         requires: 'a permanent failure',
+        provides: 'a dead letter',
         run: (note) => findDeadLetter(context, note),
       },
       {

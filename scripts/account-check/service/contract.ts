@@ -33,7 +33,7 @@ export const VISIBILITY_SECONDS = 60
  * - `throw` and `permanent` throw an ordinary error and a `NonRetryableError`.
  * - `idle` leaves the transaction idle for longer than the database user's timeout.
  * - `slow` keeps running statements until the function runs out of time.
- * - `blocked` throws until the `releases` table has a row.
+ * - `blocked` throws an ordinary error. Like `permanent`, it lasts until the `releases` table has a row.
  */
 export type Fault = 'throw' | 'permanent' | 'idle' | 'slow' | 'blocked'
 

@@ -11,10 +11,12 @@ const outcomesOnMiniStack = {
   Alarm: 'Passed',
   'Data API': 'Passed',
   Rotation: 'Passed',
+  'Lone failure': 'Passed',
   Ordering: 'Passed',
   Rollback: 'Passed',
   Payloads: 'Passed',
   'Slow failures': 'Passed',
+  Repair: 'Passed',
   Maintenance: 'Passed',
   Timings: 'Passed',
   Deletion: 'Passed',
@@ -40,6 +42,8 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     // Unlike SNS, MiniStack's filters accept a quote.
     expect(differences).toMatch(/Expected: SNS drops the event\n +Seen: the event arrived\n/)
     expect(report).toContain('nothing was stored, and the transaction threw')
+    expect(report).toContain("The age metric doesn't count a lone failing FIFO message")
+    expect(report).toContain('1 dead letter moved to the queue of "direct"')
     expect(report).toMatch(/^- Emulated: .*forced/m)
     for (const alarm of ['BacklogAge', 'ConsumerdirectfifoDeadLetters', 'ConsumerdirectfifoConsumerLag']) {
       expect(report).toMatch(new RegExp(`${alarm}Alarm\\S+ changed to ALARM: Forced by the test`))
@@ -61,7 +65,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
     const exitCode = await command.ended
 
     const report = await command.readReport()
-    const failures = { Alarm: 'Failed', 'Slow failures': 'Failed' }
+    const failures = { Alarm: 'Failed', 'Lone failure': 'Not measured', 'Slow failures': 'Failed' }
     expect(parseOutcomes(report), report).toEqual({ ...outcomesOnMiniStack, ...failures })
     expect(report).toContain('a notification: not within')
     expect(report).toMatch(/a notification from \S+DeadLettersAlarm\S+: not within/)
@@ -132,6 +136,7 @@ describe.concurrent('the account check on MiniStack', { timeout: 2_700_000 }, ()
       'Data API': 'Failed',
       Ordering: 'Failed',
       'Slow failures': 'Failed',
+      Repair: 'Not run',
       // The inbox has the wrong IDs, so `doctor` finds missed events.
       Maintenance: 'Failed',
     })

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { CloudFormationClient, DescribeStacksCommand, type Stack } from '@aws-sdk/client-cloudformation'
 import { LambdaClient } from '@aws-sdk/client-lambda'
 import { SchedulerClient } from '@aws-sdk/client-scheduler'
-import { SQSClient } from '@aws-sdk/client-sqs'
+import { SQS, SQSClient } from '@aws-sdk/client-sqs'
 import type { CleanUp } from '../../../scripts/support/cleanup.js'
 import { waitFor as poll } from '../../../scripts/support/poll.js'
 import { mustSucceed } from '../../../scripts/support/program.js'
@@ -15,6 +15,7 @@ import { openSite, type Site } from '../deploy-check/site.js'
 import { AlarmEvaluator } from './alarms.js'
 import { startCommand, type Command } from './command.js'
 import { startProxy, type Proxy } from './proxy.js'
+import { createRedriveOperations } from './redrive.js'
 import { EMULATION, enableFifoTopic, runRotationSteps, sendExpiryRequest } from './substitutes.js'
 
 const WAIT_SECONDS = 2400
@@ -68,10 +69,14 @@ export async function openEmulatedAccount(options: EmulatedAccountOptions): Prom
   const lambda = new LambdaClient(clientOptions)
   const cloudFormation = new CloudFormationClient(clientOptions)
 
-  const proxy = await startProxy(site.endpoint, async (secretId) => {
-    if (rotation === 'performed') {
-      await runRotationSteps(lambda, secretId)
-    }
+  const proxy = await startProxy(site.endpoint, {
+    ...createRedriveOperations(new SQS({ ...clientOptions, useQueueUrlAsEndpoint: false })),
+    async 'secretsmanager.RotateSecret'({ SecretId = '' }) {
+      if (rotation === 'performed') {
+        await runRotationSteps(lambda, SecretId)
+      }
+      return {}
+    },
   })
   cleanUp.add(() => proxy.close())
 

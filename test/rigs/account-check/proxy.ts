@@ -4,14 +4,17 @@ import { buffer } from 'node:stream/consumers'
 import { getFailureMessage } from '../../../scripts/support/failure.js'
 import { listenLocally, closeServer } from '../../../scripts/support/ports.js'
 
-/** Sits between the command and MiniStack to rotate secrets and to let the credentials expire. */
+/** Handles the operations that MiniStack doesn't have, by their `x-amz-target` header. */
+export type Operations = Readonly<Record<string, (input: Readonly<Record<string, string>>) => Promise<object>>>
+
+/** Sits between the command and MiniStack to supply operations and to let the credentials expire. */
 export interface Proxy {
   readonly endpoint: string
   expireCredentials(): void
   close(): Promise<void>
 }
 
-export async function startProxy(target: string, rotate: (secretId: string) => Promise<void>): Promise<Proxy> {
+export async function startProxy(target: string, operations: Operations): Promise<Proxy> {
   let areCredentialsExpired = false
 
   async function handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -26,10 +29,10 @@ export async function startProxy(target: string, rotate: (secretId: string) => P
       return
     }
 
-    if (operation === 'secretsmanager.RotateSecret') {
-      const { SecretId } = JSON.parse(String(await buffer(request))) as { readonly SecretId: string }
-      await rotate(SecretId)
-      response.end('{}')
+    const substitute = operations[String(operation)]
+    if (substitute !== undefined) {
+      const input = JSON.parse(String(await buffer(request))) as Record<string, string>
+      response.end(JSON.stringify(await substitute(input)))
       return
     }
 

@@ -9,7 +9,7 @@ import { callQuery, getFunctionName } from './ministack-api.js'
 /** The report repeats this text. */
 export const EMULATION =
   'This run used MiniStack and the local Data API, so its timings say nothing about AWS. The test forced the state ' +
-  'of every alarm below and invoked the rotation steps.'
+  'of every alarm below, invoked the rotation steps and moved the dead letter.'
 
 /** Invokes the rotation function with the four steps that Secrets Manager would send. */
 export async function runRotationSteps(lambda: LambdaClient, SecretId: string): Promise<void> {

@@ -1,4 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { buildLoneFailureCheck } from '../../../scripts/account-check/checks/lone-failure.js'
+import { buildRepairCheck } from '../../../scripts/account-check/checks/repair.js'
 import { buildSlowFailuresCheck } from '../../../scripts/account-check/checks/slow-failures.js'
 import { DeployedOutbox } from '../../../scripts/account-check/deployed-outbox.js'
 import { DeployedService } from '../../../scripts/account-check/deployed-service.js'
@@ -66,6 +68,73 @@ describe("the check of the blocked key's events", () => {
 
   it('fails if the events are applied in another order', async () => {
     await expect(runWith([], labels.toReversed())).rejects.toThrow('the effects were blocked-waiting-2')
+  })
+})
+
+describe('the measurement of a lone failure', () => {
+  function runWith(changes: (readonly [string, string])[], receiveCount = 9) {
+    const outbox = createOutbox()
+    const messages = changes.map(([AlarmName, NewStateValue], sentAtMs) => ({
+      body: JSON.stringify({ AlarmName, NewStateValue }),
+      sentAtMs,
+    }))
+    // A standard queue can return notifications in any order.
+    vi.spyOn(outbox, 'drainMessages').mockResolvedValue(messages.toReversed())
+    vi.spyOn(outbox, 'getOutput').mockReturnValue('lag')
+
+    const service = { listDeliveries: () => [{ receiveCount }] }
+    const { probes } = buildLoneFailureCheck({ outbox, service, slowFailures: { blockedSeconds: 600 } } as never)
+    return probes[0]!.run(() => undefined)
+  }
+
+  it('reports that the metric counts it if the alarm is firing', async () => {
+    const measurement = runWith([
+      ['lag', 'OK'],
+      ['lag', 'ALARM'],
+      ['backlog', 'OK'],
+    ])
+
+    await expect(measurement).resolves.toContain('metric counts a lone failing FIFO message after 10 min')
+  })
+
+  it("reports that the metric doesn't count it if the alarm fired and recovered", async () => {
+    await expect(
+      runWith([
+        ['lag', 'ALARM'],
+        ['lag', 'OK'],
+      ]),
+    ).resolves.toContain("metric doesn't count")
+  })
+
+  it('has no result if no alarm has notified the topic', async () => {
+    await expect(runWith([])).rejects.toThrow('no alarm has notified')
+  })
+
+  it("has no result if the message wasn't received often enough to be omitted", async () => {
+    await expect(runWith([['lag', 'ALARM']], 2)).rejects.toThrow('received only 2 times')
+  })
+})
+
+describe('the repair check', () => {
+  function runWith(subject: string, state: string, effects = ['permanent']) {
+    const consumers = [{ name: 'direct', state, errorCode: 'NonRetryable' }]
+    const outbox = { runCli: () => JSON.stringify({ events: [{ consumers }] }) }
+    const service = { releaseBlockedEvents: () => undefined, waitForEffects: () => effects }
+
+    const { probes } = buildRepairCheck({ outbox, service, slowFailures: {} } as never)
+    return probes.find(({ expected }) => expected.includes(subject))!.run(() => undefined)
+  }
+
+  it('fails if the dead letter shows as failing', async () => {
+    await expect(runWith('outbox list', 'failing')).rejects.toThrow('"state":"failing"')
+  })
+
+  it('fails if the retried event has two effects', async () => {
+    await expect(runWith('outbox retry', 'handled', ['permanent', 'permanent'])).rejects.toThrow('multiple effects')
+  })
+
+  it('fails if the retried event still shows as a failure', async () => {
+    await expect(runWith('outbox retry', 'gave-up')).rejects.toThrow('the event had an effect, but')
   })
 })
 
