@@ -25,8 +25,8 @@ export function explainSqsFailure(error: unknown, call: RedriveCall, address: st
   } else if (isMissing(code)) {
     // SQS reports a queue as missing if the caller isn't allowed to look it up.
     sentences.push(`Check the account and region, and that you have ${describePermissions(call)}`, GRANT_ADVICE)
-  } else {
-    sentences.push('Retry again, which follows the redrive if one is running')
+  } else if (call === 'StartMessageMoveTask' || call === 'ListMessageMoveTasks') {
+    sentences.push('A redrive might be running. To follow it, retry again')
   }
   return new OutboxError('RedriveFailed', sentences.join('. '), { cause: error })
 }
