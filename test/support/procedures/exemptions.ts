@@ -44,16 +44,24 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     test: 'test/db/queue/lost-events.test.ts',
     commands: ['outbox doctor --repair --reason "..."'],
   },
-  'operate/runbook.md#Dead letters': {
+  'operate/consumer-failures.md#Fix the cause and retry': {
+    test: 'test/e2e/repair-a-consumer.test.ts',
+    commands: ['outbox retry --consumer "<consumer>" --reason "..."'],
+  },
+  'operate/consumer-failures.md#Discard an event': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: [
-      'aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>"',
-      'aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>" --destination-arn "<queue ARN>"',
+      'outbox discard --consumer "<consumer>" --id "<event id>" --reason "..."',
+      'outbox reopen --consumer "<consumer>" --id "<event id>" --reason "..."',
     ],
   },
-  'operate/runbook.md#A message can never succeed': {
+  'operate/consumer-failures.md#Messages without an event': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: ['aws sqs delete-message --queue-url "<dead-letter queue URL>" --receipt-handle "<receipt handle>"'],
+  },
+  'operate/consumer-failures.md#Consumers with another inbox': {
+    test: 'test/db/consumer-retry.test.ts',
+    commands: ['outbox retry --consumer "<consumer>" --queue "<queue ARN>" --reason "..."'],
   },
   'guide/replace-a-publish-call.md#Recover failed events': {
     reason:
@@ -66,7 +74,10 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
   // These show the output of single commands.
   "guide/personal-data.md#Erase a person's events": {
     test: 'scripts/transcripts.ts',
-    commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --containing c-1042 --partial-matches keep --reason "request 88"'],
+    commands: [
+      'outbox erase --containing c-1042 --dry-run',
+      'outbox erase --containing c-1042 --partial-matches keep --reason "request 88"',
+    ],
   },
   'reference/cli.md#Change events': {
     test: 'scripts/transcripts.ts',
