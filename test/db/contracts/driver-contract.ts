@@ -122,6 +122,17 @@ export function describeDriver<Tx>(
       ])
     })
 
+    test("a Temporal instant is stored at the precision of available_at's column", async () => {
+      const availableAt = Temporal.ZonedDateTime.from('2031-03-30T09:00:00.123456[Europe/Lisbon]')
+      const [server] = await database.query('SELECT version() AS version')
+      const isMysql = /^\d/.test(String(server?.['version']))
+      const utc = isMysql ? "'2031-03-30 08:00:00.123'" : "'2031-03-30 08:00:00.123456+00'"
+
+      await placeOrder(1, [orderCreated(1, { availableAt }), orderCreated(2, { availableAt: availableAt.toInstant() })])
+
+      expect(await count(`outbox.events WHERE available_at = ${utc}`)).toBe(2)
+    })
+
     test('a rollback discards the business row and its events', async () => {
       const placed = driver.transaction(async (tx) => {
         await driver.run(tx, insertOrderSql(1))

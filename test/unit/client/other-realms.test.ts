@@ -23,7 +23,7 @@ describe('a Date from another realm', () => {
   })
 
   it('is rejected if it is invalid', () => {
-    expect(() => toRow('new Date(NaN)')).toThrow('availableAt must be a valid Date, not an invalid Date')
+    expect(() => toRow('new Date(NaN)')).toThrow(/^availableAt must be .*, not an invalid Date/)
   })
 })
 

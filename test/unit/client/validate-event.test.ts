@@ -215,6 +215,9 @@ describe('event field validation', () => {
     ['an invalid Date', 'availableAt', { availableAt: new Date(NaN) }],
     ['a string', 'availableAt', { availableAt: '2026-01-01' }],
     ['too far in the future', 'availableAt', { availableAt: new Date(8.64e15) }],
+    ['an instant in the year 10000', 'availableAt', { availableAt: Temporal.Instant.from('+010000-01-01T00:00Z') }],
+    ['a time without a time zone', 'availableAt', { availableAt: Temporal.PlainDateTime.from('2031-03-30T09:00') }],
+    ['a date without a time zone', 'availableAt', { availableAt: Temporal.PlainDate.from('2031-03-30') }],
   ])('rejects a value that is %s for %s', (_, field, overrides) => {
     const error = captureRejection(overrides)
 
@@ -245,5 +248,15 @@ describe('event field validation', () => {
       headers: '{"tenant":"t1"}',
       availableAt: '1970-01-01T00:00:00.000Z',
     })
+  })
+
+  test.each([
+    ['2031-03-30T08:00:00.000007Z', '2031-03-30T08:00:00.000007Z'],
+    ['2031-03-30T08:00:00.999999999Z', '2031-03-30T08:00:00.999999Z'],
+    ['1969-12-31T23:59:59.999999999Z', '1969-12-31T23:59:59.999999Z'],
+  ])('converts the instant %s to %s', (text, expected) => {
+    const row = toEventRow(buildEvent({ availableAt: Temporal.Instant.from(text) }), id)
+
+    expect(row.availableAt).toBe(expected)
   })
 })

@@ -1,6 +1,7 @@
 // Exports shared by all driver entry points.
 export { ConfigurationError, InvalidEventError, OutboxError } from '../../../core/model/errors.js'
 export type { DefinedEventHandler, EventHandler, ReceivedEvent } from '../../../core/model/received-event.js'
+export type { TemporalInstant } from '../../../platform/instant.js'
 export { eventHandler } from '../../inbox/event-handler.js'
 export type { AttemptDetails, FailedAttempt, FailedMessage } from '../../inbox/sqs-failure.js'
 export type { SqsBatchResponse, SqsHandler } from '../../inbox/sqs-handler.js'
@@ -10,7 +11,13 @@ export { fromAmqp, fromKafka, fromVerifiedWebhook, type AmqpMessage, type KafkaR
 export { NonRetryableError } from '../../inbox/non-retryable-error.js'
 export type { PruneOptions, PruneResult } from '../../inbox/prune.js'
 export type { HandledEvent } from '../../inbox/record.js'
-export { sqsHandler, sqsRecordHandler, type FailureListener, type SqsHandlerOptions } from '../../inbox/sqs-handler.js'
+export {
+  sqsHandler,
+  sqsRecordHandler,
+  type FailureListener,
+  type SqsHandlerOptions,
+  type SqsRecordHandlerOptions,
+} from '../../inbox/sqs-handler.js'
 export { fromSqs, type SqsBatch, type SqsMessage, type SqsRecord } from '../../inbox/sqs-record.js'
 export type { LambdaContext } from '../../inbox/time-limit.js'
 export {
