@@ -522,7 +522,66 @@ describe.each([...Object.entries(libraries), ['TypeORM', typeOrm] as const])(
   },
 )
 
+// Kysely doesn't expose its queue.
+describe.each(Object.entries(libraries).filter(([name]) => name !== 'Kysely'))(
+  "a call with %s whose savepoint's rollback is already queued",
+  (_, library) => {
+    /** Starts `call` right after queuing the rollback, and commits regardless of the result. */
+    async function callBehindRollback(call: (tx: never) => Promise<unknown>): Promise<void> {
+      await library.transaction(async (tx) => {
+        await library.send(tx, insertMark('change'))
+        await library.send(tx, 'SAVEPOINT step')
+
+        const rollback = library.send(tx, 'ROLLBACK TO SAVEPOINT step')
+        // Drizzle sends its statement a tick later.
+        await Promise.resolve()
+        await expect(call(tx)).rejects.toThrow('rolled back while this call was running')
+        await rollback
+      })
+    }
+
+    test.for(['first', 'later'])("stores no event if it's the writer's %s call", async (position) => {
+      const outbox = library.createOutbox()
+      if (position === 'later') {
+        await library.transaction((tx) => outbox.write(tx, []))
+      }
+
+      await callBehindRollback((tx) => outbox.write(tx, [buildEvent()]))
+
+      expect(await listStored()).toEqual(['change'])
+    })
+
+    test('stores no inbox record', async () => {
+      const inbox = library.createInbox()
+
+      await callBehindRollback((tx) => inbox.once(tx, `step/${planId}`, () => Promise.resolve()))
+
+      expect(await listStored()).toEqual(['change'])
+    })
+  },
+)
+
 describe('a wrapper that hides its connection', () => {
+  test('gets the same SQL in every transaction, so it can prepare its statements', async () => {
+    const outbox = onSql.createOutbox()
+    const listStatements = async (): Promise<string[]> => {
+      const statements: string[] = []
+      await inTransaction(async (tx) => {
+        const query = (sql: string, values: unknown[]) => {
+          statements.push(sql)
+          return tx.query(sql, values)
+        }
+        await outbox.write({ query }, [buildEvent()])
+        await outbox.write({ query }, [buildEvent({ idempotencyKey: EXISTING_KEY })], { onDuplicate: 'skip' })
+      })
+      return statements
+    }
+    // The first write also detects the engine.
+    await listStatements()
+
+    expect(await listStatements()).toEqual(await listStatements())
+  })
+
   test('is rejected if it sends its statements to a pool', async () => {
     const written = onSql.createOutbox().write(wrap(pool), [buildEvent()])
 

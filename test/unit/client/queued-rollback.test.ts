@@ -4,8 +4,9 @@ import { isRollbackQueued } from '../../../src/client/drivers/connections/queued
 test.each([
   ['ROLLBACK', true],
   [' rollback and chain', true],
-  ['ROLLBACK TO SAVEPOINT a', false],
-  ['ROLLBACK WORK TO a', false],
+  ['ROLLBACK TO SAVEPOINT a', true],
+  ['RELEASE SAVEPOINT a', false],
+  ["SELECT 'rollback'", false],
 ])('for %j between other statements, every later check returns %s', (text, expected) => {
   const client = { _queryQueue: [{ text: 'SELECT 1' }] }
   expect(isRollbackQueued(client)).toBe(false)

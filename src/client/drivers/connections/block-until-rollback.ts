@@ -23,10 +23,15 @@ interface KyselyProvider {
   provideConnection(use: (connection: object) => Promise<void>): Promise<void>
 }
 
+/** A running call that the guard notifies of the statements that would undo it. */
+export interface Watcher extends Pick<WriteProgress, 'hasLeftTransaction'> {
+  hasRolledBackToSavepoint?: boolean
+}
+
 /** The state of an intercepted connection. Concurrent writes share it so that each method is wrapped only once. */
 interface Guard {
   /** The running writes to notify if the transaction ends. */
-  readonly writes: Set<WriteProgress>
+  readonly writes: Set<Watcher>
   /** Set while a failed write blocks the commit. */
   failure: { readonly engine: EngineName; readonly laterSavepoints: Set<string | undefined> } | undefined
   removeIfUnused(): void
@@ -76,7 +81,7 @@ export function watchConnection(client: unknown, progress: WriteProgress): () =>
 }
 
 /** Watches a Kysely connection, which older versions still provide after a rollback. Returns a stop function. */
-export function watchKyselyConnection(connection: object, progress: WriteProgress): () => void {
+export function watchKyselyConnection(connection: object, progress: Watcher): () => void {
   return watch(getGuard(connection, KYSELY), progress)
 }
 
@@ -99,7 +104,7 @@ function block(guard: Guard, engine: EngineName): void {
   guard.failure ??= { engine, laterSavepoints: new Set() }
 }
 
-function watch(guard: Guard, progress: WriteProgress): () => void {
+function watch(guard: Guard, progress: Watcher): () => void {
   guard.writes.add(progress)
   return () => {
     if (guard.writes.delete(progress)) {
@@ -161,9 +166,11 @@ function noteStatement(guard: Guard, keyword?: string, savepoint?: string): Engi
   }
 
   // BEGIN counts too because the rollback might have been sent before the write started.
-  if (savepoint === undefined) {
-    for (const progress of writes) {
+  for (const progress of writes) {
+    if (savepoint === undefined) {
       progress.hasLeftTransaction = true
+    } else {
+      progress.hasRolledBackToSavepoint = true
     }
   }
   if (failure === undefined || failure.laterSavepoints.has(savepoint)) {

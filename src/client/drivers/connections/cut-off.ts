@@ -187,7 +187,7 @@ interface KyselyConnection {
 }
 
 /** Provides a transaction's connection to one caller at a time. */
-interface KyselyProvider {
+export interface KyselyProvider {
   provideConnection(use: (connection: KyselyConnection) => Promise<void>): Promise<void>
 }
 

@@ -1,10 +1,16 @@
-// MikroORM 7 hides its pg client but never reuses a connection after a failed rollback. However, some versions only log
-// a failed rollback to a savepoint and then commit the failed step. See `query-timeout.ts`.
+// Observes the savepoints of MikroORM 7, which hides its pg or mysql2 connection behind Kysely.
+import { noTransaction, ROLLED_BACK_ADVICE } from '../../../store/shared/no-transaction.js'
+import { watchKyselyConnection, type Watcher } from '../connections/block-until-rollback.js'
 import { findEndingKeyword } from '../connections/control-statement.js'
-import { isMikroOrmOnKysely } from '../connections/cut-off.js'
+import { isMikroOrmOnKysely, type KyselyProvider } from '../connections/cut-off.js'
 import { isQueryTimeout } from '../connections/query-timeout.js'
 
-/** Runs `work`, and fails if the end of one of its savepoints timed out. Has no effect on other libraries. */
+/**
+ * Runs `work`, and fails if the end of one of its savepoints timed out. Has no effect on other libraries.
+ *
+ * MikroORM never reuses a connection after a failed rollback. However, some versions only log a failed rollback to a
+ * savepoint and then commit the failed step. See `query-timeout.ts`.
+ */
 export async function withSavepointCheck<Tx, Value>(tx: Tx, work: (tx: Tx) => Promise<Value>): Promise<Value> {
   if (!isMikroOrmOnKysely(tx)) {
     return work(tx)
@@ -39,4 +45,34 @@ export async function withSavepointCheck<Tx, Value>(tx: Tx, work: (tx: Tx) => Pr
     throw timeout
   }
   return value
+}
+
+/**
+ * Runs a call's first statement, and throws if a rollback was queued behind it. A nested transaction still accepts
+ * statements after its rollback, so the call's next one would be stored. Has no effect on other libraries.
+ */
+export function withRollbackCheck<Value>(tx: unknown, run: () => Promise<Value>): Promise<Value> {
+  return isMikroOrmOnKysely(tx) ? runAndCheckQueue(tx.getTransactionContext().getExecutor(), run) : run()
+}
+
+async function runAndCheckQueue<Value>(provider: KyselyProvider, run: () => Promise<Value>): Promise<Value> {
+  const watcher: Watcher = { hasLeftTransaction: false }
+  let stopWatching: (() => void) | undefined
+
+  try {
+    await provider.provideConnection((connection) => {
+      stopWatching = watchKyselyConnection(connection, watcher)
+      return Promise.resolve()
+    })
+    const value = await run()
+    // This sends nothing, but it waits for the statements that are queued by now.
+    await provider.provideConnection(() => Promise.resolve())
+
+    if (watcher.hasLeftTransaction || watcher.hasRolledBackToSavepoint === true) {
+      throw noTransaction(ROLLED_BACK_ADVICE)
+    }
+    return value
+  } finally {
+    stopWatching?.()
+  }
 }
