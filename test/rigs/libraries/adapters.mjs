@@ -20,6 +20,23 @@ const createManualTransaction = (connect) => async (work) => {
   }
 }
 
+/** Runs `work` between a library's own methods for starting and ending a transaction. */
+const createManualBegin =
+  ({ start, commit = (tx) => tx.commit(), rollBack = (tx) => tx.rollback(), release }) =>
+  async (work) => {
+    const tx = await start()
+    try {
+      await work(tx)
+      await commit(tx)
+    } catch (error) {
+      // Some libraries refuse a rollback after a failed commit.
+      await Promise.try(rollBack, tx).catch(() => undefined)
+      throw error
+    } finally {
+      await release?.(tx)
+    }
+  }
+
 const nestByTransaction = (tx, work) => tx.transaction(work)
 
 async function openDrizzle(part, client, version) {
@@ -34,7 +51,10 @@ async function openDrizzle(part, client, version) {
   }
 }
 
-/** `openLibrary` adds the defaults. Only a library with nested transactions has `nest`. */
+/**
+ * `openLibrary` adds the defaults. Only a library with nested transactions has `nest`, and only one with both a callback
+ * form and a manual form has `beginManually`.
+ */
 const adapters = {
   async pg(options) {
     const database = await pgPool(options)
@@ -68,7 +88,14 @@ const adapters = {
       : new PostgresDialect({ pool: await pgPool(options) })
     const database = new Kysely({ dialect })
     const begin = (work) => database.transaction().execute(work)
-    return { entry: 'kysely', database, begin, run: (tx, text) => sql.raw(text).execute(tx) }
+    const beginManually =
+      database.startTransaction &&
+      createManualBegin({
+        start: () => database.startTransaction().execute(),
+        commit: (tx) => tx.commit().execute(),
+        rollBack: (tx) => tx.rollback().execute(),
+      })
+    return { entry: 'kysely', database, begin, beginManually, run: (tx, text) => sql.raw(text).execute(tx) }
   },
   async knex({ url, isMysql, pgOptions }) {
     const database = (await load('knex')).default({
@@ -77,13 +104,15 @@ const adapters = {
       pool: { min: 0, max: 2 },
       log: { warn() {} },
     })
-    return { database, run: (tx, sql) => tx.raw(sql), nest: nestByTransaction }
+    const beginManually = createManualBegin({ start: () => database.transaction() })
+    return { database, beginManually, run: (tx, sql) => tx.raw(sql), nest: nestByTransaction }
   },
   async sequelize({ url, pgOptions }) {
     const options = { logging: false, pool: { min: 0, max: 2 }, dialectOptions: { ...pgOptions } }
     const database = new (await load('sequelize')).Sequelize(url, options)
     return {
       database,
+      beginManually: createManualBegin({ start: () => database.transaction() }),
       run: (transaction, sql) => database.query(sql, { transaction }),
       nest: (transaction, work) => database.transaction({ transaction }, work),
       close: () => database.close(),
@@ -92,7 +121,17 @@ const adapters = {
   async typeorm({ url, isMysql, pgOptions }) {
     const { DataSource } = await load('typeorm')
     const source = new DataSource({ type: isMysql ? 'mysql' : 'postgres', url, poolSize: 2, extra: pgOptions })
-    return { database: await source.initialize(), nest: nestByTransaction }
+    const beginManually = createManualBegin({
+      start: async () => {
+        const runner = source.createQueryRunner()
+        await runner.startTransaction()
+        return runner.manager
+      },
+      commit: ({ queryRunner }) => queryRunner.commitTransaction(),
+      rollBack: ({ queryRunner }) => queryRunner.rollbackTransaction(),
+      release: ({ queryRunner }) => queryRunner.release(),
+    })
+    return { database: await source.initialize(), beginManually, nest: nestByTransaction }
   },
   async 'mikro-orm'({ url, isMysql, pgOptions }) {
     const { MikroORM } = await load(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql')
@@ -103,6 +142,13 @@ const adapters = {
     return {
       database: orm.em,
       begin: (work) => orm.em.fork().transactional(work),
+      beginManually: createManualBegin({
+        start: async () => {
+          const em = orm.em.fork()
+          await em.begin()
+          return em
+        },
+      }),
       run: (em, sql) => em.execute(sql),
       nest: (em, work) => em.transactional(work),
       close: () => orm.close(true),

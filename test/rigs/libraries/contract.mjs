@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { openLibrary } from './adapters.mjs'
+import { checkPrivateMembers } from './private-members.mjs'
 
 const [adapter, version] = process.argv.slice(2)
 const url = process.env.DATABASE_URL
@@ -91,8 +92,21 @@ async function keepWriting({ add }, tx) {
   }
 }
 
+const catchWriteError = ({ add, failWrite }, tx) => add(tx).then(() => captureError(() => failWrite(tx)))
+
+async function expectFailedCommit(begin, work) {
+  if ((await captureError(() => begin(work))) === undefined) {
+    throw new Error('the commit reported success')
+  }
+  return {}
+}
+
 /** Each check returns the expected row counts, or undefined if the library doesn't support it. */
 const checks = {
+  async 'private-members'(t) {
+    await checkPrivateMembers(adapter, { ...t, version, isMysql })
+    return {}
+  },
   async write(t) {
     await t.begin((tx) => t.add(tx).then(() => t.write(tx)))
     await t.begin((tx) => t.write(tx, { onDuplicate: 'skip' }))
@@ -124,11 +138,43 @@ const checks = {
     return {}
   },
   async 'write-error-caught'(t) {
-    const error = await captureError(() => t.begin((tx) => t.add(tx).then(() => captureError(() => t.failWrite(tx)))))
-    // With Prisma, run.ts expects the gap's effect instead.
-    if (error === undefined && adapter !== 'prisma') {
-      throw new Error('the commit reported success')
+    // With these versions of Prisma, run.ts expects the gap's effect instead of an error.
+    if (adapter === 'prisma' && isMysql && t.nest === undefined) {
+      await t.begin((tx) => catchWriteError(t, tx))
+      return {}
     }
+    return expectFailedCommit(t.begin, (tx) => catchWriteError(t, tx))
+  },
+  'write-error-caught-in-nested': (t) =>
+    t.nest && expectFailedCommit(t.begin, (tx) => t.nest(tx, (inner) => catchWriteError(t, inner))),
+  // The rollback of a later nested transaction doesn't undo the failure.
+  'write-error-caught-before-nested': (t) =>
+    t.nest &&
+    expectFailedCommit(t.begin, async (tx) => {
+      await catchWriteError(t, tx)
+      await captureError(() => t.nest(tx, t.failWrite))
+    }),
+  'manual-error-caught': (t) => t.beginManually && expectFailedCommit(t.beginManually, (tx) => catchWriteError(t, tx)),
+  'manual-error-caught-in-nested': (t) =>
+    t.beginManually &&
+    t.nest &&
+    expectFailedCommit(t.beginManually, (tx) => t.nest(tx, (inner) => catchWriteError(t, inner))),
+  'manual-error-in-nested': (t) => t.beginManually && checks['write-error-in-nested']({ ...t, begin: t.beginManually }),
+  // Another branch fails the nested transaction just as the writer's first call starts, which has an extra statement.
+  async 'write-beside-nested-error'(t) {
+    if (t.nest === undefined) {
+      return undefined
+    }
+
+    let writing
+    const step = (inner) => Promise.all([Promise.reject(failure), (writing = t.write(inner))])
+    // If the write fails after the rollback, the commit can fail too.
+    await captureError(() =>
+      t.begin(async (tx) => {
+        await captureError(() => t.nest(tx, step))
+        await captureError(() => writing)
+      }),
+    )
     return {}
   },
   async 'write-error-in-nested'(t) {
@@ -259,7 +305,7 @@ const checks = {
 }
 
 async function runCheck(check, id) {
-  const { entry, database, begin, run, nest } = await openLibrary(adapter, { url, version })
+  const { entry, database, begin, beginManually, run, nest } = await openLibrary(adapter, { url, version })
 
   const { createInbox, createOutbox } = await import(`aurora-outbox-relay/${entry}`)
   const inbox = createInbox({ consumer: 'contract', database })
@@ -280,7 +326,7 @@ async function runCheck(check, id) {
     payload: { text: "private ? $1 ' \\ ü" },
   }
 
-  const library = { database, begin, run, nest, createInbox, createOutbox }
+  const library = { database, begin, beginManually, run, nest, createInbox, createOutbox }
   const expected = await check({ ...library, id, inbox, add, write, failWrite, plainEvent })
   // Both connections of the pool must be usable at the same time again.
   const both = inbox.handle(randomUUID(), () => inbox.handle(randomUUID(), () => Promise.resolve()))

@@ -27,12 +27,14 @@ export interface Library {
   readonly runsPlans?: boolean
 }
 
-/** With these versions, the checks must find one effect too many, or end with `error`. */
+/** With these versions, the checks must find one effect or event too many, or end with `error`. */
 interface Gap {
   /** An npm version range. */
   readonly versions: string
   readonly engine?: EngineName
   readonly checks: readonly string[]
+  /** Defaults to `effect`. */
+  readonly extra?: 'effect' | 'event'
   readonly error?: string
 }
 
@@ -51,9 +53,18 @@ export const libraries: readonly Library[] = [
     failed: ['3.4.12'],
     runsPlans: true,
     // A statement that's still pending in `Promise.all` can commit after a timeout or an error.
-    gaps: [{ versions: '3', checks: ['late-part', 'late-nested-part', 'part-after-error'] }],
+    gaps: [
+      { versions: '3', checks: ['late-part', 'late-nested-part', 'part-after-error'] },
+      { versions: '3', checks: ['write-beside-nested-error'], extra: 'event' },
+    ],
   },
-  { row: 'Drizzle', adapter: 'drizzle', packages: ['drizzle-orm'], oldest: '0.36.0' },
+  {
+    row: 'Drizzle',
+    adapter: 'drizzle',
+    packages: ['drizzle-orm'],
+    drivers: ['pg', 'mysql2', '@aws-sdk/client-rds-data'],
+    oldest: '0.36.0',
+  },
   {
     ...postgresJs,
     row: 'Drizzle',
@@ -63,7 +74,17 @@ export const libraries: readonly Library[] = [
     oldest: '0.36.0',
   },
   { row: 'Kysely', adapter: 'kysely', packages: ['kysely'], oldest: '0.27.0', failed: ['0.28.8', '0.28.17', '0.29.7'] },
-  { row: 'Knex', adapter: 'knex', packages: ['knex'], oldest: '2.4.0', runsPlans: true },
+  {
+    row: 'Knex',
+    adapter: 'knex',
+    packages: ['knex'],
+    oldest: '2.4.0',
+    // A nested transaction doesn't lead to its parent, whose commit() resolves although it stored nothing.
+    gaps: [
+      { versions: '<2.5', checks: ['manual-error-caught-in-nested'], error: 'Error: the commit reported success' },
+    ],
+    runsPlans: true,
+  },
   { row: 'Sequelize', adapter: 'sequelize', packages: ['sequelize'], oldest: '6.32.0', runsPlans: true },
   { row: 'TypeORM', adapter: 'typeorm', packages: ['typeorm'], oldest: '0.3.17', runsPlans: true },
   {
@@ -81,10 +102,13 @@ export const libraries: readonly Library[] = [
     adapter: 'prisma',
     packages: ['prisma', '@prisma/client', '@prisma/adapter-pg', '@prisma/adapter-mariadb'],
     oldest: '6.16.1',
+    failed: ['7.5.0'],
     newest: '7',
     gaps: [
-      // Prisma hides its connection, so we can't stop the commit after a failed write.
-      { versions: '*', engine: 'mysql', checks: ['write-error-caught'] },
+      // Prisma hides its connection, and these versions have no other way to stop the commit after a failed write.
+      { versions: '<7.5', engine: 'mysql', checks: ['write-error-caught'] },
+      // Prisma sends a nested transaction's rollback ahead of its pending statements, including the service's own.
+      { versions: '>=7.5', checks: ['write-beside-nested-error'], extra: 'event' },
       // Prisma 6 never releases the connection of a commit that fails, even for a deferred constraint.
       { versions: '6', engine: 'postgres', checks: ['write-error-caught'], error: 'the pool has lost a connection' },
     ],

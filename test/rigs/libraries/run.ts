@@ -121,17 +121,17 @@ async function tryVersion(library: Library, version: string, cwd: string, databa
 
     const effects = await database.count(`effects WHERE id = '${id}'`)
     const events = await database.count(`outbox.events WHERE aggregate_id = '${id}'`)
-    const hasExtraEffect = gap !== undefined && gap.error === undefined
+    const extra = gap !== undefined && gap.error === undefined ? (gap.extra ?? 'effect') : undefined
     const [actualCounts, expectedCounts] = [
       [effects, events],
-      [(expected.effects ?? 0) + Number(hasExtraEffect), expected.events ?? 0],
+      [(expected.effects ?? 0) + Number(extra === 'effect'), (expected.events ?? 0) + Number(extra === 'event')],
     ]
     if (actualCounts.join() === expectedCounts.join()) {
       passed += Number(gap === undefined)
     } else {
       fail(
         name,
-        `${actualCounts.join(' effects and ')} events, not ${expectedCounts.join(' and ')}${hasExtraEffect ? ' as its gap would give' : ''}`,
+        `${actualCounts.join(' effects and ')} events, not ${expectedCounts.join(' and ')}${extra === undefined ? '' : ' as its gap would give'}`,
       )
     }
   }

@@ -61,6 +61,8 @@ export interface Driver<Tx = unknown> {
   readonly inbox: PrunableInbox<Tx>
   /** Runs a service's transaction. Only `/data-api` uses the options. */
   transaction(work: (tx: Tx) => Promise<unknown>, options?: { readonly maxAttempts: number }): Promise<unknown>
+  /** Runs it between separate calls that begin and commit, if the library also has that form. */
+  manualTransaction?: ((work: (tx: Tx) => Promise<unknown>) => Promise<unknown>) | undefined
   /** Delivers an event to a handler using `eventHandler`. */
   deliver(event: ReceivedEvent, handler: (tx: Tx) => Promise<unknown>, options: HandleOptions): Promise<void>
   send(tx: Tx, sql: string): Promise<unknown>
@@ -76,7 +78,10 @@ export interface Driver<Tx = unknown> {
 }
 
 /** A database library and its connection pool. */
-export interface Library<Tx = never> extends Pick<Driver<Tx>, 'entry' | 'usesPg' | 'transaction' | 'send' | 'nest'> {
+export interface Library<Tx = never> extends Pick<
+  Driver<Tx>,
+  'entry' | 'usesPg' | 'transaction' | 'manualTransaction' | 'send' | 'nest'
+> {
   /** The inbox's `database`. */
   readonly database: unknown
 }
@@ -151,13 +156,13 @@ export async function createPlanDrivers(database: PlanDatabase, build: Build = '
 
 async function createDataApiDrivers(database: PlanDatabase, build: Build, network: Network): Promise<Driver[]> {
   const library = await dataApiLibrary(database, build, createSdkClient(database))
-  const { sendBySecondClient, transaction } = useOwnClient(database, library, database.sdk)
+  const ownClient = useOwnClient(database, library, database.sdk)
+  const { sendBySecondClient } = ownClient
   return [
     { ...(await createDriver({ name: '/data-api', share: 0.6, build }, library, network)), sendBySecondClient },
     {
       ...(await createDriver({ name: 'joinTransaction', share: 0.1, build }, library, network)),
-      sendBySecondClient,
-      transaction,
+      ...ownClient,
     },
   ]
 }
@@ -192,6 +197,10 @@ async function dataApiLibrary({ target }: PlanDatabase, build: Build, client: RD
     usesPg: false,
     database,
     transaction: (work, options) => database.transaction(work, options),
+    manualTransaction: async (work) => {
+      const tx = await database.begin()
+      return commitManually(work, tx, tx)
+    },
     send: (tx, sql) => tx.execute(sql),
   }
 }
@@ -211,7 +220,7 @@ function useOwnClient({ target }: PlanDatabase, { database }: DataApiLibrary, cl
       throw error
     }
   }
-  return { sendBySecondClient, transaction }
+  return { sendBySecondClient, transaction, manualTransaction: undefined }
 }
 
 /**
@@ -297,7 +306,28 @@ function kyselyLibrary(dialect: Dialect): Library<Kysely<object>> {
     usesPg: false,
     database,
     transaction: (work) => database.transaction().execute(work),
+    manualTransaction: async (work) => {
+      const trx = await database.startTransaction().execute()
+      return commitManually(work, trx, {
+        commit: () => trx.commit().execute(),
+        rollback: () => trx.rollback().execute(),
+      })
+    },
     send: (tx, sql) => kyselySql.raw(sql).execute(tx),
+  }
+}
+
+async function commitManually<Tx>(
+  work: (tx: Tx) => Promise<unknown>,
+  tx: Tx,
+  ending: { commit(): Promise<unknown>; rollback(): Promise<unknown> },
+): Promise<void> {
+  try {
+    await work(tx)
+    await ending.commit()
+  } catch (error) {
+    await Promise.try(() => ending.rollback()).catch(() => undefined)
+    throw error
   }
 }
 

@@ -17,6 +17,7 @@ interface OpenLibrary {
   readonly entry: EntryPoint
   readonly database: unknown
   readonly begin: Driver['transaction']
+  readonly beginManually: Driver['manualTransaction']
   readonly run: Driver['send']
   readonly nest: Driver['nest']
   readonly close: () => Promise<unknown>
@@ -49,6 +50,7 @@ export async function createInstalledDrivers(
         usesPg: database.engine === 'postgres' && !adapter.includes('postgres'),
         database: library.database,
         transaction: library.begin,
+        manualTransaction: library.beginManually,
         send: async (tx, sql) => await library.run(tx, sql),
         nest: library.nest,
       },

@@ -12,7 +12,17 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
     first.plan.role === 'consumer' &&
     first.error !== undefined &&
     first.attempts.some(({ hasEndedEarly, hasReturned }) => hasEndedEarly && hasReturned),
+
+  'on MySQL, Prisma rolls back a transaction that catches the error of a write': (calls) =>
+    calls[0]?.database.engine === 'mysql' && calls[0].driver.entry === 'prisma' && hasFailedWrite(calls),
+
+  "Knex's manual commit() throws its error after a failed write": (calls) =>
+    calls[0]?.driver.name === 'Knex' && calls[0].plan.isManual && hasFailedWrite(calls),
 }
+
+/** Includes the writes that the caller rolled back to a savepoint. */
+const hasFailedWrite = (calls: readonly Call[]): boolean =>
+  calls.some(({ attempts }) => attempts.some(({ writes }) => writes.failedMarks.size > 0))
 
 /** Returns whether an intended change can explain why the outcome of these calls in `release` differs from today's. */
 export function mayDiffer(release: string, calls: readonly Call[]): boolean {

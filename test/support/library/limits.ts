@@ -2,7 +2,8 @@
 // it keep plans from doing what a library doesn't support.
 //
 // Plans only use each library's newest version. On PostgreSQL, Prisma 6 also loses the connection of any commit that
-// fails, including after a caught write error. test/rigs/libraries checks that.
+// fails, including after a caught write error. On MySQL, Prisma before 7.5 commits after such an error, and Knex 2.4
+// doesn't always report the failed commit. test/rigs/libraries checks those.
 import type { Attempt, Game } from './attempt.js'
 import type { Driver } from './drivers.js'
 import type { Plan, Step } from './plans.js'
@@ -22,14 +23,6 @@ interface Limit {
 export const limits: readonly Limit[] = [
   {
     description:
-      'On MySQL, Prisma hides its connection, so we cannot stop its commit. If the caller catches the error of a ' +
-      'write, the change commits without those events.',
-    appliesTo: ({ database, driver }, attempts) =>
-      database.engine === 'mysql' && driver.entry === 'prisma' && attempts.some(({ hasFailedWrite }) => hasFailedWrite),
-    waives: ['all or nothing', 'a commit stores everything', 'a delivery takes effect or fails'],
-  },
-  {
-    description:
       'PostgreSQL reports the commit of an aborted transaction as a success. If a service catches the error of its ' +
       'own statement without a savepoint, nothing is stored, but only /data-api, createRdsDataClient() and ' +
       'postgres.js throw.',
@@ -44,6 +37,23 @@ export const limits: readonly Limit[] = [
       "because we can't intercept their commits.",
     appliesTo: (first) => mayCommitAbortedTransaction(first) && ['prisma', 'data-api'].includes(first.driver.entry),
     waives: ['a commit stores everything'],
+  },
+  {
+    description:
+      "Knex's manual commit() resolves even if the commit fails. We only change that in a transaction with a failed write.",
+    appliesTo: ({ driver, plan, trouble }, attempts) =>
+      driver.name === 'Knex' &&
+      plan.isManual &&
+      trouble.kind !== 'none' &&
+      attempts.every(({ writes }) => writes.failedMarks.size === 0),
+    waives: ['a commit stores everything'],
+  },
+  {
+    description:
+      "After a lost response, only database.transaction looks up the commit's outcome. With database.begin(), the " +
+      'commit throws an ambiguous error.',
+    appliesTo: ({ driver, plan }) => driver.name === '/data-api' && plan.isManual,
+    waives: ['a commit is ambiguous only if no event or record can show its outcome'],
   },
   {
     description:

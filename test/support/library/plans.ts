@@ -114,6 +114,8 @@ export interface Plan {
   readonly role: Role
   readonly steps: readonly Step[]
   readonly trouble: PlannedFault
+  /** Whether a service calls its library's methods to begin and commit, instead of passing a callback. */
+  readonly isManual: boolean
   /** Whether the caller catches the error of a statement or a write, and continues. */
   readonly catchesErrors: boolean
   /** Without this, the driver sends all steps. */

@@ -80,8 +80,9 @@ function adaptToDriver(plan: Plan, driver: Driver): Plan {
   if (trouble.kind === 'throttling' && trouble.call === 'write' && !ordersRetriedWrites(driver)) {
     trouble = { ...trouble, callerContinues: 'after the call' }
   }
-  const maxAttempts = driver.name === '/data-api' && role === 'service' ? plan.maxAttempts : undefined
-  return { ...plan, role, steps, trouble, maxAttempts, isReplay: plan.isReplay && role === 'consumer' }
+  const maxAttempts = driver.name === '/data-api' && role === 'service' && !plan.isManual ? plan.maxAttempts : undefined
+  const isManual = plan.isManual && role === 'service' && driver.manualTransaction !== undefined
+  return { ...plan, role, steps, trouble, maxAttempts, isManual, isReplay: plan.isReplay && role === 'consumer' }
 }
 
 async function call(game: Game, trouble: PlannedFault, earlier: readonly Call[], isReplay: boolean): Promise<Call> {
@@ -101,7 +102,9 @@ async function call(game: Game, trouble: PlannedFault, earlier: readonly Call[],
 
   let error: unknown
   try {
-    if (plan.role === 'service') {
+    if (plan.isManual) {
+      await driver.manualTransaction?.(work)
+    } else if (plan.role === 'service') {
       await driver.transaction(work, plan.maxAttempts === undefined ? undefined : { maxAttempts: plan.maxAttempts })
     } else {
       await driver.deliver(buildMessage(id, isReplay), work, buildHandleOptions(trouble))

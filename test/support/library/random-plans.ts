@@ -101,6 +101,7 @@ const planFields = {
   text,
   maxAttempts: constantFrom(undefined, 3),
   isReplay: constantFrom(false, false, true),
+  isManual: fc.boolean(),
 }
 
 /** Only a consumer has a deadline. */
