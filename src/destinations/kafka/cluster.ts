@@ -9,7 +9,7 @@ import { loadClient } from './client.js'
 import { classifyKafkaClientError, classifyPartitionError, createThrottlingFault } from './faults.js'
 import { type KafkaDestination, splitServers } from './kind.js'
 import { LeaderCheck } from './leader-check.js'
-import { type Batches, getOrInsert, type Partition, hasUnaffectedPartition } from './partitions.js'
+import { type Batches, type Partition, hasUnaffectedPartition } from './partitions.js'
 import { TopicProducer } from './producer.js'
 import { publishBatches, type Send } from './publish.js'
 import { type KafkaSecret, buildKafkaSecurityOptions } from './security.js'
@@ -159,7 +159,7 @@ export class Cluster {
       return mapPartitions((partition) => classifyPartitionError('LEADER_NOT_AVAILABLE', partition))
     }
 
-    const queue = getOrInsert(this.#queues, leader.nodeId, () => new BrokerQueue(systemClock))
+    const queue = this.#queues.getOrInsertComputed(leader.nodeId, () => new BrokerQueue(systemClock))
     const bytes = [...batches.values()].flat().reduce((sum, message) => sum + message.bytes, 0)
     if (!(await queue.enter(bytes, sendBy))) {
       const { throttleMs } = queue

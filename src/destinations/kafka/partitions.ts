@@ -38,9 +38,9 @@ export function assign(
 
   for (const message of messages) {
     const { orderingKey, key } = message.entry
-    const partition = getOrInsert(partitionsByKey, orderingKey, () => hash(key) % partitions.length)
-    const batches = getOrInsert(batchesByLeader, partitions[partition]?.leader?.nodeId, () => new Map())
-    getOrInsert(batches, partition, () => []).push(message)
+    const partition = partitionsByKey.getOrInsertComputed(orderingKey, () => hash(key) % partitions.length)
+    const batches = batchesByLeader.getOrInsertComputed(partitions[partition]?.leader?.nodeId, () => new Map())
+    batches.getOrInsert(partition, []).push(message)
   }
 
   return [...batchesByLeader.values()]
@@ -77,12 +77,4 @@ export function hasNewLeader(partitions: readonly Partition[], others: readonly 
 function pickOnlinePartition(partitions: readonly Partition[]): number {
   const onlineIndexes = [...partitions.keys()].filter((index) => partitions[index]?.leader !== undefined)
   return onlineIndexes[Math.floor(Math.random() * onlineIndexes.length)] ?? 0
-}
-
-export function getOrInsert<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
-  let value = map.get(key)
-  if (value === undefined) {
-    map.set(key, (value = create()))
-  }
-  return value
 }

@@ -102,10 +102,10 @@ export const grantStatements: MigrationEngine['grantStatements'] = (schema, { gr
 
 /** Groups grants into pairs of `<privilege> ON <object>` and a list of roles. */
 function groupByPrivilege(schema: string, grants: readonly Grant[]): readonly (readonly [string, string])[] {
-  const roles = new Map<string, readonly string[]>()
+  const roles = new Map<string, string[]>()
   for (const { role, privilege, kind, object, column } of grants) {
     const privilegeClause = `${privilege}${column === undefined ? '' : ` (${column})`} ON ${kind} ${quotedSchema(schema)}.${object}`
-    roles.set(privilegeClause, [...(roles.get(privilegeClause) ?? []), `\`${role}\``])
+    roles.getOrInsert(privilegeClause, []).push(`\`${role}\``)
   }
   return [...roles].map(([privilegeClause, names]) => [privilegeClause, names.join(', ')])
 }
