@@ -184,6 +184,8 @@ test('the retry command from outbox status sends events awaiting a retry in orde
     return ids(events)
   }
   expect(await deliver()).not.toContain(other)
+  // Without an earlier delivery, the destination would be catching up after an outage.
+  await query(`UPDATE outbox.receipts SET at = ${dialect.now} - ${dialect.ms(3_580_000)}`)
   expect(await readOutput('status')).toMatch(/2 events are waiting for a retry[^]*unless the error was temporary/)
 
   const retry = await getSuggestedCommand('retry')
