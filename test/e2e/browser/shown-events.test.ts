@@ -220,6 +220,37 @@ describe('an action changes only the events that were shown', () => {
   })
 })
 
+describe('an erasure', () => {
+  async function start(events: number): Promise<void> {
+    await rig.write('OrderPlaced', 'customer-1', events)
+    await open('#/erase')
+    await page.getByLabel('Erase by').selectOption('orderingKey')
+    await page.getByRole('textbox', { name: 'Ordering key' }).fill('customer-1')
+    await click('Preview')
+    await page.getByLabel('Reason', { exact: true }).fill('a test')
+    await page.getByLabel(`Type ${events} to confirm`).fill(events.toLocaleString('en'))
+    await click('Erase permanently')
+  }
+
+  test('accepts a count with a separator, and finishes after the user opens another page', async () => {
+    const gate = createGate()
+    await page.route('**/api/erase', (route) => gate.opened.then(() => route.continue()))
+    await start(1001)
+
+    await open('#/acts')
+    await page.locator('h1', { hasText: 'Audit log' }).waitFor()
+    gate.open()
+
+    await expect.poll(readQueuedIds, { timeout: 60_000 }).toEqual([])
+  })
+
+  test('by key suggests a search by text when it ends', async () => {
+    await start(2)
+
+    await expectVisible('To find them, erase by “Text in the event”.')
+  })
+})
+
 describe("an action's result", () => {
   const lostResponse = () => new SqlError('ambiguous', 'the response was lost', { errorName: 'TimeoutError' })
   const isAction = (sql: string) => /\.(act|replay)\(/.test(sql)

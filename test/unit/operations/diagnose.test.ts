@@ -982,3 +982,21 @@ It recovers automatically: the backlog will clear in about 10 minutes`,
     expect(problem).toContain('Action required')
   })
 })
+
+test.each([
+  ['slow', null, 200],
+  ['down', accessDenied, 0],
+])(
+  "a %s destination without a delivery in ten seconds has the last minute's rate only if it's up",
+  (_, paused, rate) => {
+    const rates = traffic(0, 0)
+    const state = {
+      nowMs,
+      causes: [],
+      destinations: [{ ...healthyBacklog, due: 50, ageSeconds: 20, paused }],
+      traffic: { ...rates, destinations: [{ ...rates.destinations[0]!, deliveredByMinute: [200] }] },
+    } as Partial<DeliveryState> as DeliveryState
+
+    expect(computeDestinationThroughputs(state)).toMatchObject([{ delivered: rate }])
+  },
+)
