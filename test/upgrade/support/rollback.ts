@@ -5,6 +5,7 @@ import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { configure } from '../../../src/store/routing/configure.js'
+import { allFiles, readSchemaDefinition } from '../../../src/store/schema-files.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import type { ConvergenceRig } from './convergence-rig.js'
@@ -76,9 +77,12 @@ export function testRollback(rig: ConvergenceRig): void {
 
       const appliedFiles = await rollBackAndVerify(release, schema)
 
-      // On MySQL, the previous release adds its own versions of the routines that have changed since.
-      const allowedFiles = engine === 'mysql' ? Object.keys(mysqlRoutines).map((name) => `functions/${name}.sql`) : []
-      expect(appliedFiles.filter((file) => !allowedFiles.includes(file))).toEqual([])
+      // On MySQL, the previous release adds its own versions of the routines that have since been changed or deleted.
+      const currentFiles = allFiles(readSchemaDefinition(engine)).map(({ name }) => name)
+      const routineFiles = Object.keys(mysqlRoutines).map((name) => `functions/${name}.sql`)
+      const isAllowed = (file: string): boolean =>
+        engine === 'mysql' && (routineFiles.includes(file) || !currentFiles.includes(file))
+      expect(appliedFiles.filter((file) => !isAllowed(file))).toEqual([])
     })
   })
 }
