@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { installServiceUser } from '../../src/operations/install/service-user.js'
 import { migrateInbox } from '../../src/store/migrate/migrator.js'
 import { inboxSql, schemaSql } from '../../src/store/migrate/schema-sql.js'
+import { blocksBelow } from '../support/commands/manual-steps.js'
 import { connect } from '../support/database/adoption-rig.js'
 import { recordFailure } from '../support/database/consumer-failures.js'
 import { startDriftRig } from '../support/database/drift-rig.js'
@@ -189,6 +190,27 @@ describe.runIf(isMysql)('with a dedicated migration user on MySQL', () => {
     expect(await canRecord(schema, consumer)).toBe(true)
   })
 })
+
+test.skipIf(isMysql).each([true, false])(
+  "the manual's grants for an existing app let it record failures (record_failure exists: %s)",
+  async (hasRoutine) => {
+    const schema = await rig.install()
+    const consumer = await createUser(schema, [])
+    const [grants = ''] = blocksBelow('docs/guide/existing-app.md', '## Add the inbox', 'sql')
+    if (!hasRoutine) {
+      await removeRoutine(schema)
+    }
+
+    await admin.script(
+      grants.replaceAll('shop_stock', consumer).replaceAll(/(?<=ON (SCHEMA |FUNCTION )?)outbox/g, schema),
+    )
+    if (!hasRoutine) {
+      await rig.migrate(schema)
+    }
+
+    expect(await canRecord(schema, consumer)).toBe(true)
+  },
+)
 
 describe.skipIf(isMysql)('if the inbox and the outbox have different owners on PostgreSQL', () => {
   test("each owner's migration makes its own grants and prints the other's", async () => {
