@@ -1,5 +1,5 @@
 // Runs a short writer and inbox contract against each database library's oldest version, its newest version and any
-// that failed in the past. Then runs the randomized library test on the newest versions, and applies the printed
+// that failed in the past. Then runs the randomized and failure tests on the newest versions, and applies the printed
 // scripts using the libraries' migrators. Requires `mysqld` on the PATH and `npm run build`.
 //
 //   npx tsx test/rigs/libraries/run.ts [--only contract|plans|comparison|migrators] [--build FOLDER] [--cache FOLDER]
@@ -231,6 +231,7 @@ await runScript('libraries', async (tools) => {
   }
   if (parts.includes('plans')) {
     await runPlans('test/db/library.test.ts', cache)
+    await runPlans('test/db/failure-recording.test.ts', cache)
   }
   if (parts.includes('comparison')) {
     await runPlans('test/db/library-comparison.slow.test.ts', cache)
