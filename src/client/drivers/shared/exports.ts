@@ -4,7 +4,7 @@ export type { DefinedEventHandler, EventHandler, ReceivedEvent } from '../../../
 export type { TemporalInstant } from '../../../platform/instant.js'
 export { eventHandler } from '../../inbox/event-handler.js'
 export type { AttemptDetails, FailedAttempt, FailedMessage } from '../../inbox/sqs-failure.js'
-export type { SqsBatchResponse, SqsHandler } from '../../inbox/sqs-handler.js'
+export type { SqsBatchResponse, SqsHandler, SqsRecordHandlerOptions } from '../../inbox/sqs-handler.js'
 export type { EventHandlerList, EventHandlers } from '../../inbox/handler-lookup.js'
 export type { Handled, HandleOptions, Inbox, InboxOptions, PrunableInbox } from '../../inbox/inbox.js'
 export { fromAmqp, fromKafka, fromVerifiedWebhook, type AmqpMessage, type KafkaRecord } from '../../inbox/messages.js'
