@@ -218,6 +218,8 @@ describe.each([
   test(`suggests a ${command} without blaming the destination once it accepts events again`, async () => {
     await write('E')
     await settle('a', await claim('a'), delivered)
+    // At first, retrying events only count as catching up.
+    await query("UPDATE outbox.receipts SET at = at - INTERVAL '5' MINUTE")
 
     const problem = await readProblem()
 
