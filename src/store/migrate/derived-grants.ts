@@ -3,7 +3,7 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import { resolveEngine } from '../engine.js'
 import type { MigrationContext } from '../schema/port.js'
-import { nullIfUnreadable } from '../shared/check-schema.js'
+import { isPermissionDenied, nullIfUnreadable } from '../shared/check-schema.js'
 import { boolean, text } from '../shared/row.js'
 
 /** For each purpose of a grant, what its grantee can't do without it, and who can grant it. */
@@ -32,7 +32,7 @@ async function listPendingGrants(context: MigrationContext): Promise<readonly Pe
   const { migration } = await resolveEngine(context.database, context)
   const sql = `${migration.derivedGrants(context.schema).pending} ORDER BY purpose, statement`
 
-  const result = await context.database.execute({ sql, repeatable: true }, context).catch(nullIfUnreadable)
+  const result = await context.database.execute({ sql, repeatable: true }, context).catch(nullIfHidden)
   if (result === null) {
     return null
   }
@@ -44,6 +44,10 @@ async function listPendingGrants(context: MigrationContext): Promise<readonly Pe
     isAllowed: boolean(row, 'is_allowed'),
   }))
 }
+
+/** The Data API can report a MySQL error by its number alone, without a SQLSTATE. */
+const nullIfHidden = (error: unknown): null =>
+  error instanceof SqlError && isPermissionDenied(error) ? null : nullIfUnreadable(error)
 
 /** Applies the grants that the current user is allowed to, and returns warnings about the others. */
 export async function applyDerivedGrants(context: MigrationContext): Promise<readonly string[]> {
