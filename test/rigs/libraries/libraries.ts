@@ -16,7 +16,7 @@ export interface Library {
   /** The default is both. */
   readonly engines?: readonly EngineName[]
   readonly oldest: string
-  /** Intermediate versions that failed a check in the past. */
+  /** Intermediate versions that failed a check in the past, or that are the first to support a protection. */
   readonly failed?: readonly string[]
   /** Overrides for specific versions. */
   readonly exceptions?: Readonly<Record<string, Pick<Library, 'packages' | 'engines'>>>
