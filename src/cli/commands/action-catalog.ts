@@ -8,6 +8,7 @@ export const actionCommands: readonly ActionCommand[] = [
   {
     action: 'retry',
     ...retryAction,
+    description: "Retry failed or pending events immediately, or a consumer's dead letters.",
     atConsumer: { description: "move all of this consumer's dead letters back to its queue", states: [] },
     examples: [
       ['outbox retry --error Webhook400 --dry-run', 'count the matching events'],

@@ -8,6 +8,7 @@ import {
   describeSummary,
   errorCodeNotes,
 } from '../../operations/format/outcome-text.js'
+import { formatRelativeTime } from '../../operations/format/text.js'
 import { printable, shellQuote } from '../../platform/escape.js'
 import { pluralize } from '../../platform/text.js'
 import type { ConsumerSummary } from '../../store/consumers/summaries.js'
@@ -32,19 +33,19 @@ export function formatConsumers(summaries: readonly ConsumerSummary[], layout: L
     ...formatRow('CONSUMER', 'STATE'),
     ...summaries.flatMap((summary) => [
       ...formatRow(summary.name, describeSummary(summary, nowMs)),
-      ...formatGroups(summary, width),
+      ...formatGroups(summary, layout),
       ...listSteps(summary, layout).flatMap((step) => wrapProse(printable(step), width, '  ')),
     ]),
   ]
 }
 
-function formatGroups({ groups }: ConsumerSummary, width: number | undefined): string[] {
+function formatGroups({ groups }: ConsumerSummary, { nowMs, width }: Layout): string[] {
   const shown = groups.slice(0, MAX_GROUPS).map((group) => ({ ...group, count: String(group.failing + group.gaveUp) }))
   const countWidth = Math.max(...shown.map(({ count }) => count.length))
 
   const lines = shown.flatMap((group) => {
     const note = Object.hasOwn(errorCodeNotes, group.errorCode) ? ` (${errorCodeNotes[group.errorCode]})` : ''
-    const text = `${describeError(group)}${note}, such as ${group.eventId}`
+    const text = `${describeError(group)}${note}, last seen ${formatRelativeTime(group.lastAtMs, nowMs)}, such as ${group.eventId}`
     return wrapProse(printable(text), width, `  ${group.count.padStart(countWidth)}  `)
   })
   return groups.length > MAX_GROUPS
@@ -67,9 +68,7 @@ function listSteps(summary: ConsumerSummary, { nowMs, schema }: Layout): string[
   }
 
   const example = groups.find(({ errorCode }) => errorCode !== 'NotTried') ?? groups[0]
-  const steps = [
-    `To read the error's message: ${format(`outbox show ${shellQuote(example?.eventId ?? '')} --payload`)}`,
-  ]
+  const steps = [`To read an error's message: ${format(`outbox show ${shellQuote(example?.eventId ?? '')} --payload`)}`]
   if (failing > 0) {
     steps.push('Failing events are retried automatically, so they succeed after you fix the cause')
   }

@@ -144,7 +144,9 @@ export function listConsumerNotes(
       gaveUp === 1
         ? '1 event had given up and remains a dead letter'
         : `${format(gaveUp)} events had given up and remain dead letters`
-    lines.push(`${subject} until you retry the consumer, which also moves its other dead letters`)
+    lines.push(
+      `${subject} until you retry the consumer. The retry clears the "Dead letters" alarm, and also moves the other dead letters`,
+    )
   }
   return lines
 }

@@ -51,7 +51,7 @@ export function describeRefusal(
     case 'out-of-order':
       return {
         problem: `a retry could apply events out of order because later events with these keys have reached ${name}: ${formatExamples(refusal)}`,
-        fix: 'If the later events are still in its queue, you can restore the order. See "A release broke a consumer" in the runbook. Otherwise, check the consumer\'s data for these keys, and then discard the earlier events or add --out-of-order',
+        fix: `To see a key's events, run outbox list ${formatFlag('--consumer', consumer)} --key <key>. If the consumer can apply them in any order, add --out-of-order. If the later events aren't handled yet, you can restore the order as described under "A release broke a consumer" in the runbook. Otherwise, correct the consumer's data and discard the earlier events`,
       }
     case 'expired-events':
       return {

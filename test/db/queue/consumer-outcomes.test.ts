@@ -130,8 +130,8 @@ describe('outbox status', () => {
       [
         'email     up to date',
         'stock     2 failing for 14 minutes, 1 gave up, 2 not handled yet',
-        `  2  TypeError at stock.mjs:4:92, such as ${ids[1]}`,
-        `  1  RangeError, such as ${ids[2]}`,
+        `  2  TypeError at stock.mjs:4:92, last seen 14 minutes ago, such as ${ids[1]}`,
+        `  1  RangeError, last seen 14 minutes ago, such as ${ids[2]}`,
       ].join('\n'),
     )
     expect(out).toContain('outbox retry --consumer stock --reason "..."')
@@ -198,6 +198,10 @@ describe('outbox list --consumer', () => {
     const events = await list('--consumer', 'stock', ...flags)
 
     expect(events.map(({ id }) => ids.indexOf(id))).toEqual(expected)
+  })
+
+  test('is suggested if no delivery has failed', async () => {
+    expect((await outbox('list', '--status', 'failed')).err).toContain('use --consumer with --status failing')
   })
 
   test('lists a failure whose event has been deleted', async () => {
