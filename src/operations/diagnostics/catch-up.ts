@@ -3,7 +3,7 @@ import type { Cause } from '../../store/monitor/causes.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
 import type { Recovery } from './recoveries.js'
-import { getMaxStartDelayMs } from './relay.js'
+import { getMaxStartDelayMs } from './relay-schedule.js'
 import type { Throughput } from './throughput.js'
 
 const MINUTE_MS = 60_000
@@ -11,10 +11,6 @@ const MINUTE_MS = 60_000
 const MIN_SHRINK_FACTOR = 1.05
 /** How much longer than predicted a catch-up can take, since the rates vary. */
 const DURATION_TOLERANCE = 2
-
-export function findRecovery({ recoveries }: DeliveryState, destination: string): Recovery | undefined {
-  return recoveries?.find((recovery) => recovery.destination === destination)
-}
 
 /** Returns whether a backlog is left over from before a recovery, and hasn't stopped shrinking. */
 export function isDraining(

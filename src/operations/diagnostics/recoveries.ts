@@ -32,6 +32,13 @@ const OUTAGE_ONSET_MS = 10_000
 /** A rejection this soon after a recovery can come from a request that was already in flight. */
 const IN_FLIGHT_MS = 1000
 
+export function findRecovery(
+  { recoveries }: { readonly recoveries?: readonly Recovery[] },
+  destination: string,
+): Recovery | undefined {
+  return recoveries?.find((recovery) => recovery.destination === destination)
+}
+
 /** Reads the latest recovery of each destination that has waiting events. */
 export async function readRecoveries(executor: SqlExecutor, schema: string, backlogs: Backlogs): Promise<Recovery[]> {
   const resumes = backlogs.waiting.length === 0 ? [] : await readResumes(executor, schema)

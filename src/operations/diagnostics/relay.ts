@@ -1,25 +1,12 @@
 import { usesDebezium } from '../../core/model/debezium.js'
-import type { RelaySchedule } from '../../store/meta/schedule.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
+import { resolveRelaySchedule, START_DELAY_MS, WAKE_UP_INTERVAL_MS } from './relay-schedule.js'
 
-const MIN_TICK_SECONDS = 60
 /** An upper bound on the duration of a run with any valid settings. */
 const MAX_PASS_MS = 900_000
-/** How late a run may start. Scheduler has one-minute precision, and a paused cluster needs time to resume. */
-const START_DELAY_MS = 60_000
-/** With the `on-demand` profile, the monitor invokes the relay at least this often while events are due. */
-const WAKE_UP_INTERVAL_MS = 120_000
 /** How late the `on-demand` alarms allow a scheduled invocation to be, to account for Scheduler and Lambda retries. */
 const TICK_DELAY_MS = 2 * 3_600_000
-
-/**
- * Returns the recorded schedule. Falls back to an estimate from recent runs, which doorbell calls or outages can skew.
- */
-export function resolveRelaySchedule({ schedule, life }: Pick<DeliveryState, 'schedule' | 'life'>): RelaySchedule {
-  const tickSeconds = Math.max(MIN_TICK_SECONDS, life.relay.everySeconds ?? 0)
-  return schedule ?? { profile: tickSeconds < 300 ? 'continuous' : 'drain', tickSeconds }
-}
 
 /**
  * Returns the longest expected gap between relay or cleanup runs with the `on-demand` profile. Otherwise returns
@@ -27,15 +14,6 @@ export function resolveRelaySchedule({ schedule, life }: Pick<DeliveryState, 'sc
  */
 export function getMaxIdleMs({ schedule }: DeliveryState): number | undefined {
   return schedule?.profile === 'on-demand' ? 1000 * schedule.tickSeconds + TICK_DELAY_MS : undefined
-}
-
-/** Returns how long due events can wait for a healthy relay to start if nothing rings it. */
-export function getMaxStartDelayMs(state: Pick<DeliveryState, 'schedule' | 'life'>): number {
-  const { profile, tickSeconds } = resolveRelaySchedule(state)
-  if (profile === 'continuous') {
-    return 0
-  }
-  return (profile === 'on-demand' ? WAKE_UP_INTERVAL_MS : 1000 * tickSeconds) + START_DELAY_MS
 }
 
 /**
