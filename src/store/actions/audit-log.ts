@@ -1,6 +1,6 @@
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
-import type { ConsumerFilter } from '../consumers/search.js'
+import type { ConsumerStateName } from '../consumers/outcome.js'
 import { resolveEngine } from '../engine.js'
 import type { ActionFilter, OperatorAction } from '../shared/engine-port.js'
 import { readAllRows, readLongText } from '../paging/large-results.js'
@@ -8,6 +8,14 @@ import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.
 import type { PagingOptions } from '../paging/keyset-pages.js'
 import type { ActionCounts, DestinationCounts } from './action-counts.js'
 import type { RefusedRowFilter } from '../adoption/refused-rows.js'
+
+/** The fields that an action at a consumer adds to its filter. */
+interface ConsumerSelection {
+  readonly consumer?: string
+  readonly state?: ConsumerStateName | 'open'
+  readonly location?: string
+  readonly failedUntilMs?: number
+}
 
 export interface AuditEntry {
   readonly id: number
@@ -18,7 +26,7 @@ export interface AuditEntry {
   /** For an erasure, this contains the progress instead of a filter, and `by` is the selector's field name. */
   readonly filter: ActionFilter &
     RefusedRowFilter &
-    Partial<ConsumerFilter> &
+    ConsumerSelection &
     Partial<ErasureProgress> & { readonly by?: string }
   readonly events: number
 }

@@ -23,8 +23,7 @@ test.each(['missing', 'unavailable', 'throttled'] as const)(
   { timeout: 240_000 },
   async (condition) => {
     const stack = await startLocalStack({ port: 0, relays: 1, config })
-    const client = new pg.Client(stack.description.databaseUrl)
-    await client.connect()
+    const client = new pg.Pool({ connectionString: stack.description.databaseUrl, max: 1 })
     const page = await browser.newPage()
     const write = (events: number) =>
       client.query(`INSERT INTO outbox.events (event_type, ordering_key, payload)
