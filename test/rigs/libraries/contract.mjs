@@ -160,6 +160,24 @@ const checks = {
     t.nest &&
     expectFailedCommit(t.beginManually, (tx) => t.nest(tx, (inner) => catchWriteError(t, inner))),
   'manual-error-in-nested': (t) => t.beginManually && checks['write-error-in-nested']({ ...t, begin: t.beginManually }),
+  // Prisma skips the statements that share a batch with one that fails.
+  async 'write-beside-failed-statement'(t) {
+    if (adapter !== 'prisma') {
+      return undefined
+    }
+
+    const outbox = t.createOutbox()
+    await t.begin((tx) => outbox.write(tx, []))
+
+    let results
+    await captureError(() =>
+      t.begin(async (tx) => {
+        results = await Promise.allSettled([t.run(tx, 'SELECT missing'), outbox.write(tx, [t.plainEvent])])
+      }),
+    )
+    // PostgreSQL aborts the transaction, so only MySQL can store the event.
+    return { events: Number(isMysql && results[1].status === 'fulfilled') }
+  },
   // Another branch fails the nested transaction just as the writer's first call starts, which has an extra statement.
   async 'write-beside-nested-error'(t) {
     if (t.nest === undefined) {

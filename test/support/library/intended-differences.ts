@@ -1,6 +1,7 @@
 // The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade step.
 // After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
+import { isOverlapping } from './plans.js'
 import type { Call } from './player.js'
 
 const RELEASE: ReleasedCommit = '11456cb8'
@@ -15,6 +16,9 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
 
   'on MySQL, Prisma rolls back a transaction that catches the error of a write': (calls) =>
     calls[0]?.database.engine === 'mysql' && calls[0].driver.entry === 'prisma' && hasFailedWrite(calls),
+
+  'a write throws if Prisma skips it because a concurrent statement failed': ([first]) =>
+    first?.driver.entry === 'prisma' && first.plan.steps.some(isOverlapping) && first.trouble.kind !== 'none',
 
   "Knex's manual commit() throws its error after a failed write": (calls) =>
     calls[0]?.driver.name === 'Knex' && calls[0].plan.isManual && hasFailedWrite(calls),
