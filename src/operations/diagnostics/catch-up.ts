@@ -2,7 +2,7 @@
 import type { Cause } from '../../store/monitor/causes.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
-import type { Recovery } from './recoveries.js'
+import type { Recovery } from './recovery.js'
 import { getMaxStartDelayMs } from './relay-schedule.js'
 import type { Throughput } from './throughput.js'
 

@@ -1,7 +1,7 @@
 import { areCountsLimited, type Backlog, isBacklogDeep, secondsForCurrentRates } from '../../core/model/backlog.js'
 import type { DestinationTraffic } from '../../store/monitor/traffic.js'
 import type { DeliveryState } from './delivery-state.js'
-import { findRecovery } from './recoveries.js'
+import { findRecovery } from './recovery.js'
 
 /** A destination's write and delivery rates, in events per minute. */
 export interface Throughput {

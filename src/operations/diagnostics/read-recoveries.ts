@@ -3,17 +3,7 @@ import type { SqlExecutor } from '../../core/ports/index.js'
 import type { Cause } from '../../store/monitor/causes.js'
 import { readResumes, type Resume } from '../../store/monitor/resumes.js'
 import { readFirstAcceptedMs, sampleRejected } from '../../store/monitor/samples.js'
-
-/** The end of a destination's latest pause or outage. */
-export interface Recovery {
-  readonly destination: string
-  readonly after: 'pause' | 'outage'
-  readonly atMs: number
-  /** When the pause began, or the earliest time that the outage is known to have delayed an event. */
-  readonly stoppedAtMs: number
-  /** The errors that waiting events still have, but that haven't occurred since the recovery. */
-  readonly earlierErrorCodes: readonly string[]
-}
+import type { Recovery } from './recovery.js'
 
 interface Backlogs {
   /** The causes of the events that relays will send without an operator's help. */
@@ -31,13 +21,6 @@ const MIN_OUTAGE_MS = 30_000
 const OUTAGE_ONSET_MS = 10_000
 /** A rejection this soon after a recovery can come from a request that was already in flight. */
 const IN_FLIGHT_MS = 1000
-
-export function findRecovery(
-  { recoveries }: { readonly recoveries?: readonly Recovery[] },
-  destination: string,
-): Recovery | undefined {
-  return recoveries?.find((recovery) => recovery.destination === destination)
-}
 
 /** Reads the latest recovery of each destination that has waiting events. */
 export async function readRecoveries(executor: SqlExecutor, schema: string, backlogs: Backlogs): Promise<Recovery[]> {
