@@ -124,16 +124,22 @@ function listHints(
 
   // An event without destinations has been deleted, so only its message in SQS remains.
   if (action === 'reopen' && !isDryRun && result.destinations.length > 0) {
-    const command = appendSchemaFlag(buildReplayCommand(filter.consumer, result), schema)
-    hints.push(`unless the message is still in the consumer's queue or dead-letter queue, send it again: ${command}`)
+    for (const replay of listReplayCommands(filter.consumer, result)) {
+      const command = appendSchemaFlag(replay, schema)
+      hints.push(`unless the message is still in the consumer's queue or dead-letter queue, send it again: ${command}`)
+    }
   }
   return hints
 }
 
-function buildReplayCommand(consumer: string, { sample: ids, destinations }: ConsumerActionResult): string {
+function listReplayCommands(consumer: string, { sample, requiresAgain, destinations }: ConsumerActionResult): string[] {
   const candidates = destinations.includes(consumer) ? [consumer] : destinations
   const [first = '', ...others] = candidates
   const destination =
     others.length === 0 ? formatFlag('--destination', first) : `--destination <${candidates.join(' or ')}>`
-  return `outbox replay ${formatFlag('--id', ids)} ${destination} --reason "..."`
+
+  const idsByFlag = Map.groupBy(sample, (id) => (requiresAgain.includes(id) ? ' --again' : ''))
+  return [...idsByFlag].map(
+    ([flag, ids]) => `outbox replay ${formatFlag('--id', ids)} ${destination}${flag} --reason "..."`,
+  )
 }

@@ -4,7 +4,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { applyConsumerChange } from '../../store/consumers/consumer-actions.js'
 import type { KnownConsumer } from '../../store/consumers/known-consumers.js'
-import { CODES_REQUIRING_ID, isSkip } from '../../store/consumers/outcome.js'
+import { CODES_REQUIRING_ID, isOnlyReplayMissing, isSkip } from '../../store/consumers/outcome.js'
 import { type ConsumerFilter, type ConsumerMatch, searchConsumerEvents } from '../../store/consumers/search.js'
 import { readDatabaseNowMs } from '../../store/monitor/doctor.js'
 import { explainLostReply } from '../actions/execute.js'
@@ -29,6 +29,8 @@ export interface ConsumerActionResult {
   readonly gaveUp: number
   /** How many of `events` were partly handled. A discard records them as handled. */
   readonly partlyHandled: number
+  /** The reopened events that the consumer skips in a replay without `again`, because it has already applied them. */
+  readonly requiresAgain: readonly string[]
   /** The destinations of `events`. */
   readonly destinations: readonly string[]
   /** Whether the limit left matching events unchanged. */
@@ -177,6 +179,7 @@ class Tally {
   readonly #intent: ConsumerAction
   readonly #unseenIds: Set<string>
   readonly #sample: string[] = []
+  readonly #requiresAgain: string[] = []
   readonly #running: string[] = []
   readonly #destinations = new Set<string>()
   readonly #unchanged = { handled: 0, discarded: 0, requiresId: 0, notSkipped: 0 }
@@ -207,13 +210,17 @@ class Tally {
   }
 
   addChanged(matches: readonly ConsumerMatch[]): void {
-    for (const { id, outcome, destinations } of matches) {
+    const { action, filter } = this.#intent
+    for (const { id, outcome, facts, destinations } of matches) {
       this.events++
       this.#gaveUp += Number(outcome?.state === 'gave-up')
       this.#partlyHandled += Number(outcome?.isPartlyHandled === true)
       destinations.forEach((destination) => this.#destinations.add(destination))
-      if (this.#sample.length < SAMPLE_SIZE || this.#intent.action === 'reopen') {
+      if (this.#sample.length < SAMPLE_SIZE || action === 'reopen') {
         this.#sample.push(id)
+      }
+      if (action === 'reopen' && isOnlyReplayMissing(facts.get(filter.consumer)?.entries ?? [])) {
+        this.#requiresAgain.push(id)
       }
     }
   }
@@ -228,6 +235,7 @@ class Tally {
       sample: this.#sample,
       gaveUp: this.#gaveUp,
       partlyHandled: this.#partlyHandled,
+      requiresAgain: this.#requiresAgain,
       destinations: [...this.#destinations].toSorted(),
       more: this.hasMore,
       running: this.#running,

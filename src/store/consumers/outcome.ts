@@ -49,7 +49,8 @@ export interface ConsumerFacts {
 /** Returns null if the consumer has neither recorded the event nor failed on it. */
 export function resolveOutcome(name: string, { entries, failures }: ConsumerFacts): ConsumerOutcome | null {
   const hasEntry = (replayId: string): boolean => entries.some((entry) => entry.replayId === replayId)
-  const isPartlyHandled = entries.some(({ replayId }) => replayId.startsWith(MARKER_PREFIX))
+  const records = entries.filter(isRecord)
+  const isPartlyHandled = records.some((record) => isUnfinished(record, entries))
 
   const [failure] = failures
     .filter(({ replayId }) => !hasEntry(replayId) || hasEntry(MARKER_PREFIX + replayId))
@@ -65,7 +66,6 @@ export function resolveOutcome(name: string, { entries, failures }: ConsumerFact
     }
   }
 
-  const records = entries.filter(({ replayId }) => !replayId.startsWith(SKIP_PREFIX))
   if (records.length === 0) {
     return null
   }
@@ -76,6 +76,21 @@ export function resolveOutcome(name: string, { entries, failures }: ConsumerFact
 export function buildPlainOutcome(name: string, state: ConsumerStateName): ConsumerOutcome {
   return { name, state, attempts: null, errorCode: null, location: null }
 }
+
+/** Returns whether a handler has applied the event, but one of its `--again` replays is skipped or partly handled. */
+export function isOnlyReplayMissing(entries: readonly InboxEntry[]): boolean {
+  const { applied = [], marked = [] } = Object.groupBy(entries.filter(isRecord), (record) =>
+    isSkip(record, entries) || isUnfinished(record, entries) ? 'marked' : 'applied',
+  )
+  return applied.length > 0 && marked.some(({ replayId }) => replayId !== '')
+}
+
+/** A marker means nothing without its record, and pruning can delete the record first. */
+const isRecord = ({ replayId }: InboxEntry): boolean =>
+  !replayId.startsWith(SKIP_PREFIX) && !replayId.startsWith(MARKER_PREFIX)
+
+const isUnfinished = (record: InboxEntry, entries: readonly InboxEntry[]): boolean =>
+  entries.some(({ replayId }) => replayId === MARKER_PREFIX + record.replayId)
 
 /** Compares the times because pruning can leave a marker behind, and a handler can then record the event. */
 export function isSkip(record: InboxEntry, entries: readonly InboxEntry[]): boolean {

@@ -235,6 +235,7 @@ describe('outbox reopen', () => {
     { inbox: ['', 'unfinished:', 'r1'], after: ['', 'r1'], code: 0 },
     { inbox: [...SKIP, 'r1'], after: [...SKIP, 'r1'], code: 3 },
     { inbox: [''], after: [''], code: 3 },
+    { inbox: ['unfinished:'], after: ['unfinished:'], code: 3 },
   ])('turns the inbox rows $inbox into $after', async ({ inbox, after, code }) => {
     const [id = ''] = await deliver()
     await record(id, inbox)
@@ -254,5 +255,17 @@ describe('outbox reopen', () => {
 
     expect(await readStates([id])).toEqual(['unhandled'])
     expect(err).toContain(`outbox replay --id ${id} --destination stock --reason "..."`)
+  })
+
+  test('adds --again only for a replay whose event the consumer has already handled', async () => {
+    const [handled = ''] = await deliver()
+    const [skipped = ''] = await deliver()
+    await record(handled, ['', 'r1', 'discarded:r1'])
+    await record(skipped, [...SKIP, 'r1', 'discarded:r1'])
+
+    const { err } = await change('reopen', '--id', handled, skipped)
+
+    expect(err).toContain(`outbox replay --id ${handled} --destination stock --again --reason "..."`)
+    expect(err).toContain(`outbox replay --id ${skipped} --destination stock --reason "..."`)
   })
 })
