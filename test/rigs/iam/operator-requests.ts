@@ -19,7 +19,7 @@ export function addOperatorRequests(list: RequestList): void {
     return
   }
 
-  const operator = buildRoleCaller(role)
+  const operator = buildRoleCaller(deployment.get(role.arn))
   for (const { arn, properties } of deployment.list('AWS::SQS::Queue')) {
     const deadLetterQueueArn = properties.RedrivePolicy?.deadLetterTargetArn
     if (deadLetterQueueArn === undefined) {
