@@ -11,13 +11,7 @@ export { fromAmqp, fromKafka, fromVerifiedWebhook, type AmqpMessage, type KafkaR
 export { NonRetryableError } from '../../inbox/non-retryable-error.js'
 export type { PruneOptions, PruneResult } from '../../inbox/prune.js'
 export type { HandledEvent } from '../../inbox/record.js'
-export {
-  sqsHandler,
-  sqsRecordHandler,
-  type FailureListener,
-  type SqsHandlerOptions,
-  type SqsRecordHandlerOptions,
-} from '../../inbox/sqs-handler.js'
+export { sqsHandler, sqsRecordHandler, type FailureListener, type SqsHandlerOptions } from '../../inbox/sqs-handler.js'
 export { fromSqs, type SqsBatch, type SqsMessage, type SqsRecord } from '../../inbox/sqs-record.js'
 export type { LambdaContext } from '../../inbox/time-limit.js'
 export {
