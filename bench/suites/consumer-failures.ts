@@ -6,7 +6,7 @@ import { readDeliveryState } from '../../src/operations/diagnostics/delivery-sta
 import { deadlineAfter } from '../../src/platform/deadline.js'
 import { systemClock } from '../../src/platform/system-clock.js'
 import { listConsumerEvents } from '../../src/store/consumers/list.js'
-import { consumerStateNames } from '../../src/store/consumers/outcome.js'
+import { consumerStateNames } from '../../src/store/shared/engine-port.js'
 import type { ConsumerFilter } from '../../src/store/consumers/search.js'
 import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'

@@ -7,7 +7,7 @@ import {
   type ConsumerActionResult,
 } from '../../operations/consumers/change-events.js'
 import { formatFlag } from '../../operations/format/command-line.js'
-import { describeConsumerResult, findConsumerRisk, listConsumerNotes } from '../../operations/format/outcome-text.js'
+import { describeConsumerResult, findConsumerRisk, listConsumerNotes } from '../../operations/consumers/outcome-text.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import { printable } from '../../platform/escape.js'
 import { pluralize } from '../../platform/text.js'

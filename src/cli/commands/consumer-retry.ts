@@ -10,7 +10,7 @@ import {
   startRetry,
 } from '../../operations/consumers/retry-dead-letters.js'
 import { formatFlag } from '../../operations/format/command-line.js'
-import { describeMoved, describeNoDeadLetters, describeUnreached } from '../../operations/format/redrive-text.js'
+import { describeMoved, describeNoDeadLetters, describeUnreached } from '../../operations/consumers/redrive-text.js'
 import { printable } from '../../platform/escape.js'
 import { type ConnectionOptions, readConnection } from '../options/connection.js'
 import { filterFlags, type FilterOptions, toFlag } from '../options/filter.js'

@@ -1,7 +1,7 @@
 // The flags that turn a command toward one consumer's events.
 import { type Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
-import type { ConsumerStateName } from '../../store/consumers/outcome.js'
+import type { ConsumerStateName } from '../../store/shared/engine-port.js'
 import type { ConsumerFilter } from '../../store/consumers/search.js'
 import { type FilterOptions, readFilter } from './filter.js'
 

@@ -7,7 +7,7 @@ import {
   describeError,
   describeSummary,
   errorCodeNotes,
-} from '../../operations/format/outcome-text.js'
+} from '../../operations/consumers/outcome-text.js'
 import { formatRelativeTime } from '../../operations/format/text.js'
 import { printable, shellQuote } from '../../platform/escape.js'
 import { pluralize } from '../../platform/text.js'

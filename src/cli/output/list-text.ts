@@ -1,5 +1,5 @@
 import { statusLabel } from '../../core/model/debezium.js'
-import { describeOutcome } from '../../operations/format/outcome-text.js'
+import { describeOutcome } from '../../operations/consumers/outcome-text.js'
 import { formatDeliveryError, formatRelativeTime } from '../../operations/format/text.js'
 import { printable } from '../../platform/escape.js'
 import { pluralize, truncateText } from '../../platform/text.js'
@@ -12,6 +12,7 @@ import { fitsWidth, wrapList, wrapProse } from './wrap.js'
 
 /** The maximum width of an aggregate or key. It fits two prefixed UUIDs so that users can copy full values. */
 const MAX_ID_CHARS = 100
+const NOT_IN_OUTBOX = 'not in this outbox'
 
 /**
  * Formats a table with one row per event and destination. In a terminal, reasons and consumers go below the row to
@@ -50,9 +51,9 @@ function describeConsumers({ consumers }: ConsumerRow): string[] {
   return consumers.map((outcome) => `${outcome.name}: ${describeOutcome(outcome)}`)
 }
 
-/** Only the ID remains of an event that has been deleted from the outbox. */
+/** Only the ID is known if an event has been deleted or came from another outbox. */
 function allowDeleted(column: Column<EventStatus>): Column<ConsumerRow> {
-  const describeDeleted = (id: string): string => ({ ID: id, STATUS: 'deleted' })[column.title] ?? '-'
+  const describeDeleted = (id: string): string => ({ ID: id, STATUS: NOT_IN_OUTBOX })[column.title] ?? '-'
   return { ...column, value: (event) => ('isDeleted' in event ? describeDeleted(event.id) : column.value(event)) }
 }
 
@@ -71,7 +72,7 @@ function buildColumns(nowMs: number): Column<EventStatus>[] {
 
 function formatParagraph(event: ConsumerRow, nowMs: number, width: number | undefined): string[] {
   if ('isDeleted' in event) {
-    return [`${printable(event.id)}  deleted`]
+    return [`${printable(event.id)}  ${NOT_IN_OUTBOX}`]
   }
 
   const status = `${statusLabel(event.status, event.brokerMessageId)} ${describeDestination(event.destination)}`

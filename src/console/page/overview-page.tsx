@@ -1,6 +1,6 @@
 import { areCountsLimited, maxCountedEvents } from '../../core/model/backlog.js'
 import { judgeConsumer } from '../../operations/consumers/condition.js'
-import { CONSUMERS_UNREADABLE } from '../../operations/format/outcome-text.js'
+import { CONSUMERS_UNREADABLE } from '../../operations/consumers/outcome-text.js'
 import type { Overview } from '../contract.js'
 import { ConsumerCard } from './consumer/card.js'
 import { Destinations } from './destinations.js'

@@ -11,7 +11,7 @@ const LATE_MS = 600_000
 export type ConsumerCondition = 'failing' | 'stalled' | 'late' | 'ok'
 
 export function judgeConsumer(summary: ConsumerSummary, nowMs: number): ConsumerCondition {
-  const { failing, gaveUp, unhandledSinceMs, hasMoreUnhandled, lastRecordMs } = summary
+  const { failing, gaveUp, unhandledSinceMs, hasMoreUnhandled, examinedSinceMs, lastRecordMs } = summary
   if (failing + gaveUp > 0) {
     return 'failing'
   }
@@ -19,7 +19,10 @@ export function judgeConsumer(summary: ConsumerSummary, nowMs: number): Consumer
     return 'ok'
   }
 
-  const waitingSinceMs = hasMoreUnhandled ? 0 : unhandledSinceMs
+  // In a busy outbox, the examined deliveries span less than a minute. If the older half has unhandled events, so do
+  // the deliveries before it.
+  const reachesFurtherBack = hasMoreUnhandled && unhandledSinceMs <= ((examinedSinceMs ?? 0) + nowMs) / 2
+  const waitingSinceMs = reachesFurtherBack ? 0 : unhandledSinceMs
   if (nowMs - Math.max(waitingSinceMs, lastRecordMs ?? 0) >= STALLED_MS) {
     return 'stalled'
   }

@@ -2,13 +2,11 @@
 import type { DeclaredConsumer } from '../../core/model/consumer-declaration.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { listOtherQueues, readConsumerQueues } from '../actions/consumer-queues.js'
+import { MIN_INBOX_RETENTION_SECONDS } from '../actions/missed-events.js'
 import { resolveEngine } from '../engine.js'
 import { createConsumerStore } from '../monitor/consumer-store.js'
 import { integerOrNull, text } from '../shared/row.js'
 import { createQuery } from './query.js'
-
-/** An inbox can't prune newer records. */
-const MIN_INBOX_RETENTION_MS = 86_400_000
 
 /** A consumer that's declared in `alarms.consumers`, or that has recorded an event or a failure. */
 export interface KnownConsumer {
@@ -53,7 +51,7 @@ export async function readKnownConsumers(executor: SqlExecutor, schema: string):
       name,
       types: declaredTypes.get(name) ?? [],
       missedAfterMs: (declaration?.afterSeconds ?? 0) * 1000,
-      prunedUntilMs: Math.min(checkedUntilMs, firstMs ?? Infinity, nowMs - MIN_INBOX_RETENTION_MS),
+      prunedUntilMs: Math.min(checkedUntilMs, firstMs ?? Infinity, nowMs - MIN_INBOX_RETENTION_SECONDS * 1000),
       hasOwnRoute: routedNames.includes(name),
       otherQueues: listOtherQueues(queues, name),
       lastRecordMs: lastMs,

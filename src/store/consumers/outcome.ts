@@ -1,8 +1,6 @@
 // Decides what has happened to an event at a consumer, from its inbox records and its failures.
+import type { ConsumerStateName } from '../shared/engine-port.js'
 import { MARKER_PREFIX, SKIP_PREFIX } from '../shared/inbox-port.js'
-
-export const consumerStateNames = ['failing', 'gave-up', 'unhandled', 'handled', 'discarded'] as const
-export type ConsumerStateName = (typeof consumerStateNames)[number]
 
 /** The code of an event whose handler committed part of its work and then failed. */
 const PARTLY_HANDLED = 'PartlyHandled'

@@ -39,8 +39,10 @@ export interface ConsumerSummary {
   readonly unhandled: number
   /** When the oldest of the counted unhandled events was delivered. */
   readonly unhandledSinceMs: number | null
-  /** True if the unhandled events reach back to deliveries that weren't examined. */
+  /** True if there are unhandled events, and older deliveries weren't examined. */
   readonly hasMoreUnhandled: boolean
+  /** When the oldest of the examined events was delivered. */
+  readonly examinedSinceMs: number | null
   /** The time of the consumer's newest inbox record. */
   readonly lastRecordMs: number | null
 }
@@ -127,9 +129,9 @@ async function countUnhandled(
   executor: SqlExecutor,
   schema: string,
   consumer: KnownConsumer,
-): Promise<Pick<ConsumerSummary, 'unhandled' | 'unhandledSinceMs' | 'hasMoreUnhandled'>> {
+): Promise<Pick<ConsumerSummary, 'unhandled' | 'unhandledSinceMs' | 'hasMoreUnhandled' | 'examinedSinceMs'>> {
   if (consumer.types.length === 0) {
-    return { unhandled: 0, unhandledSinceMs: null, hasMoreUnhandled: false }
+    return { unhandled: 0, unhandledSinceMs: null, hasMoreUnhandled: false, examinedSinceMs: null }
   }
 
   const query = await createQuery(executor, schema)
@@ -145,6 +147,7 @@ async function countUnhandled(
   // LIMIT materializes the test so that it runs once for each receipt.
   const rows = await read(`SELECT
       COUNT(*) AS examined,
+      ${dialect.milliseconds('MIN(t.at)', 'examined_ms')},
       COUNT(DISTINCT t.unhandled_id) AS unhandled,
       ${dialect.milliseconds('MIN(CASE WHEN t.unhandled_id IS NOT NULL THEN t.at END)', 'since_ms')}
     FROM (
@@ -155,8 +158,10 @@ async function countUnhandled(
 
   const row = single(rows)
   const unhandled = integer(row, 'unhandled')
-  const unhandledSinceMs = integerOrNull(row, 'since_ms')
-  // Earlier deliveries are probably waiting too if most of these are, or if the consumer had already stopped.
-  const isBehind = unhandled * 2 > MAX_COUNTED || (consumer.lastRecordMs ?? 0) < (unhandledSinceMs ?? 0)
-  return { unhandled, unhandledSinceMs, hasMoreUnhandled: integer(row, 'examined') === MAX_COUNTED && isBehind }
+  return {
+    unhandled,
+    unhandledSinceMs: integerOrNull(row, 'since_ms'),
+    hasMoreUnhandled: unhandled > 0 && integer(row, 'examined') === MAX_COUNTED,
+    examinedSinceMs: integerOrNull(row, 'examined_ms'),
+  }
 }

@@ -209,7 +209,7 @@ describe('outbox list --consumer', () => {
     await fail(id)
 
     expect((await outbox('list', '--consumer', 'stock', '--status', 'failing')).out).toMatch(
-      new RegExp(`${id} .* deleted .* stock: failing, attempt 1: TypeError`),
+      new RegExp(`${id} .* not in this outbox .* stock: failing, attempt 1: TypeError`),
     )
     expect(await outbox('show', id)).toMatchObject({
       code: 3,

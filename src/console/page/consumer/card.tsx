@@ -5,7 +5,7 @@ import {
   describeError,
   describeSummary,
   errorCodeNotes,
-} from '../../../operations/format/outcome-text.js'
+} from '../../../operations/consumers/outcome-text.js'
 import { atLeast } from '../../../operations/format/text.js'
 import { CODES_REQUIRING_ID } from '../../../store/consumers/outcome.js'
 import type { ConsumerSummary, FailureGroup } from '../../../store/consumers/summaries.js'

@@ -7,7 +7,7 @@ import {
   describeError,
   findConsumerRisk,
   listConsumerNotes,
-} from '../../../operations/format/outcome-text.js'
+} from '../../../operations/consumers/outcome-text.js'
 import type { DiscardFilter } from '../../consumer-contract.js'
 import { Confirmation, DoneButton, Sentences } from '../action/confirmation.js'
 import { Dialog } from '../action/dialog.js'

@@ -7,7 +7,7 @@ import {
   describeNoDeadLetters,
   describeRefusal,
   describeUnreached,
-} from '../../../operations/format/redrive-text.js'
+} from '../../../operations/consumers/redrive-text.js'
 import { shortTarget } from '../../../operations/format/text.js'
 import type { ConsumerCalls } from '../../consumer-contract.js'
 import { Confirmation, DoneButton, Sentences } from '../action/confirmation.js'

@@ -1,9 +1,8 @@
 // The wording of `outbox retry --consumer`. The console's page can import this module.
 import { type CountFormat, pluralize } from '../../platform/text.js'
-import type { RetryPreview } from '../consumers/retry-dead-letters.js'
-import type { RetryRefusal } from '../consumers/retry-refusals.js'
-import { formatFlag } from './command-line.js'
-import { quoteUnlessPlain, shortTarget } from './text.js'
+import type { RetryRefusal } from './retry-refusals.js'
+import { formatFlag } from '../format/command-line.js'
+import { quoteUnlessPlain, shortTarget } from '../format/text.js'
 
 const MAX_QUEUE_NAMES = 5
 
@@ -16,7 +15,7 @@ export interface RefusalText {
 
 export function describeRefusal(
   refusal: RetryRefusal,
-  { consumer, queueArn }: Pick<RetryPreview, 'consumer' | 'queueArn'>,
+  { consumer, queueArn }: { readonly consumer: string; readonly queueArn: string },
 ): RefusalText {
   const name = JSON.stringify(consumer)
   const discard = `outbox discard ${formatFlag('--consumer', consumer)} --id`
@@ -76,7 +75,13 @@ export function describeNoDeadLetters(consumer: string): string {
 }
 
 /** Describes the dead letters that a retry doesn't reach. */
-export function describeUnreached({ hiddenDeadLetters, otherQueueArn }: RetryPreview): string[] {
+export function describeUnreached({
+  hiddenDeadLetters,
+  otherQueueArn,
+}: {
+  readonly hiddenDeadLetters: number
+  readonly otherQueueArn: string | null
+}): string[] {
   const notes: string[] = []
   if (hiddenDeadLetters > 0) {
     notes.push(

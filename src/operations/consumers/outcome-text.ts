@@ -1,10 +1,11 @@
 // Describes what has happened to events at their consumers, for the CLI and the console.
 import { type CountFormat, pluralize } from '../../platform/text.js'
-import type { ConsumerOutcome, ConsumerStateName } from '../../store/consumers/outcome.js'
+import type { ConsumerOutcome } from '../../store/consumers/outcome.js'
+import type { ConsumerStateName } from '../../store/shared/engine-port.js'
 import type { ConsumerSummary, FailureGroup } from '../../store/consumers/summaries.js'
-import type { ConsumerAction, ConsumerActionResult } from '../consumers/change-events.js'
-import type { ConsumerCondition } from '../consumers/condition.js'
-import { atLeast, formatAge } from './text.js'
+import type { ConsumerAction, ConsumerActionResult } from './change-events.js'
+import type { ConsumerCondition } from './condition.js'
+import { atLeast, formatAge } from '../format/text.js'
 
 export const stateLabels: Readonly<Record<ConsumerStateName, string>> = {
   failing: 'failing',
@@ -15,7 +16,7 @@ export const stateLabels: Readonly<Record<ConsumerStateName, string>> = {
 }
 
 export const CONSUMERS_UNREADABLE =
-  'consumers are not shown because this user cannot read their inbox or failures. To grant operators access, run outbox migrate --inbox as the owner of the inbox'
+  'consumers are not shown because this user cannot read their inbox or failures. Run outbox migrate --inbox as the owner of the inbox. A custom role needs SELECT on inbox_events and consumer_failures'
 
 /** Formats an error, such as `TypeError at stock.mjs:4:92`. */
 export function describeError({ errorCode, location }: Pick<FailureGroup, 'errorCode' | 'location'>): string {

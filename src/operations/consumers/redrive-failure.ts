@@ -5,8 +5,8 @@ import { isAccessDenied, isMissing, plainCode } from '../../destinations/shared/
 import { type RedriveCall, redriveCallActions } from '../../destinations/sqs/redrive-permissions.js'
 import type { MoveTask } from '../../destinations/sqs/redrive.js'
 import { pluralize } from '../../platform/text.js'
-import { formatFlag } from './command-line.js'
-import { errorLine } from './error-line.js'
+import { formatFlag } from '../format/command-line.js'
+import { errorLine } from '../format/error-line.js'
 
 interface Queues {
   /** Can be the queue's URL until the dead-letter queue is known. */
