@@ -17,12 +17,17 @@ BEGIN
   -- An ID can be any text, so use the highest Unicode code point as the upper bound.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
   DECLARE c_backslash BINARY(1) DEFAULT CHAR(92);
+  -- A regular expression could exceed regexp_time_limit on a longer text.
+  DECLARE c_max_regexp_bytes INT DEFAULT 100000;
   DECLARE c_final_sigma CHAR(1) DEFAULT CONVERT(x'CF82' USING utf8mb4);
   DECLARE c_sigma CHAR(1) DEFAULT CONVERT(x'CF83' USING utf8mb4);
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
   DECLARE v_lowercase BLOB DEFAULT LOWER(v_value);
+  -- A text with escapes can match only if it has this ASCII part of the value, or escapes a character
+  -- whose lowercase form is ASCII.
+  DECLARE v_ascii_part BLOB DEFAULT COALESCE(REGEXP_SUBSTR(REPLACE(LOWER(v_value), CHAR(92 USING utf8mb4), ''), '[ -~]{3,}'), '');
   DECLARE v_is_whole BOOLEAN DEFAULT JSON_VALUE(p_selector, '$.partialMatches') <=> 'keep';
   DECLARE v_has_sigma BOOLEAN DEFAULT LOCATE(c_sigma, LOWER(v_value)) > 0 OR LOCATE(c_final_sigma, v_value) > 0;
   -- Search for each spelling (see spellings.sql) separately so that each search can follow the
@@ -62,9 +67,9 @@ BEGIN
         LIMIT c_batch_events
       ) page;
 
-      -- Stored functions are slow, so call contains_text() only if the text contains the value or a
-      -- backslash, or the value contains a sigma, which has two lowercase forms. Comparing bytes is
-      -- much faster than comparing characters.
+      -- Stored functions are slow, so call contains_text() only for a text that can match. A sigma has
+      -- two lowercase forms, so it can't be ruled out here. Comparing bytes is much faster than
+      -- comparing characters.
       SELECT JSON_ARRAYAGG(page.id)
       INTO v_found
       FROM (
@@ -80,16 +85,24 @@ BEGIN
       ) page
       WHERE
         IF(
-          v_has_sigma
-            OR LOCATE(c_backslash, CAST(page.payload AS BINARY)) > 0
-            OR LOCATE(v_lowercase, CAST(LOWER(page.payload) AS BINARY)) > 0,
+          IF(
+            LOCATE(c_backslash, CAST(page.payload AS BINARY)) > 0,
+            LOCATE(v_ascii_part, REPLACE(CAST(LOWER(page.payload) AS BINARY), c_backslash, '')) > 0
+              OR LENGTH(page.payload) > c_max_regexp_bytes
+              OR REGEXP_LIKE(page.payload, 'u(00[2-7]|0130|212a)', 'i'),
+            v_has_sigma OR LOCATE(v_lowercase, CAST(LOWER(page.payload) AS BINARY)) > 0
+          ),
           contains_text(page.payload, v_value, v_is_whole),
           FALSE
         )
         OR IF(
-          v_has_sigma
-            OR LOCATE(c_backslash, CAST(page.rest AS BINARY)) > 0
-            OR LOCATE(v_lowercase, CAST(LOWER(page.rest) AS BINARY)) > 0,
+          IF(
+            LOCATE(c_backslash, CAST(page.rest AS BINARY)) > 0,
+            LOCATE(v_ascii_part, REPLACE(CAST(LOWER(page.rest) AS BINARY), c_backslash, '')) > 0
+              OR LENGTH(page.rest) > c_max_regexp_bytes
+              OR REGEXP_LIKE(page.rest, 'u(00[2-7]|0130|212a)', 'i'),
+            v_has_sigma OR LOCATE(v_lowercase, CAST(LOWER(page.rest) AS BINARY)) > 0
+          ),
           contains_text(page.rest, v_value, v_is_whole),
           FALSE
         );

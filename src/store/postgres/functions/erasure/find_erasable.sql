@@ -19,6 +19,10 @@ DECLARE
   c_backslash    CONSTANT text := chr(92);
   v_text         text := p_selector ->> 'containing';
   v_lowercase    text := lower(v_text);
+  -- A text with escapes can match only if it has this ASCII part of the value, or escapes a character
+  -- whose lowercase form is ASCII.
+  v_ascii_part   text := COALESCE(substring(replace(v_lowercase, c_backslash, '') FROM '[ -~]{3,}'), '');
+  c_ascii_escape CONSTANT text := 'u(00[2-7]|0130|212a)';
   -- In UTF-8, both lowercase forms of sigma start with this byte.
   v_has_sigma    boolean := position(decode('cf', 'hex') IN convert_to(v_lowercase, 'UTF8')) > 0;
   v_is_whole     boolean := (p_selector ->> 'partialMatches' = 'keep') IS TRUE;
@@ -53,8 +57,11 @@ BEGIN
         (array_agg(page.id ORDER BY page.id))[1],
         -- Most events cannot match, so avoid the cost of calling a function for them.
         ids || array_agg(page.id) FILTER (
-          WHERE CASE
-            WHEN v_has_sigma OR strpos(page.content, c_backslash) > 0 OR strpos(lower(page.content), v_lowercase) > 0
+          WHERE CASE WHEN
+            CASE WHEN strpos(page.content, c_backslash) > 0
+              THEN strpos(replace(lower(page.content), c_backslash, ''), v_ascii_part) > 0 OR page.content ~* c_ascii_escape
+              ELSE v_has_sigma OR strpos(lower(page.content), v_lowercase) > 0
+            END
             THEN contains_text(page.content, v_text, v_is_whole)
           END
         )
