@@ -182,8 +182,8 @@ describe('outbox --help', () => {
     actionCommands
       .flatMap(({ examples }) => examples.map(([line]) => line))
       .filter((line) => !/--dry-run|^outbox send|--status pending/.test(line)),
-  )('the example "%s" has --destination or --status', (line) => {
-    expect(line).toMatch(/--destination|--status failed/)
+  )('the example "%s" has --destination, --consumer or --status', (line) => {
+    expect(line).toMatch(/--destination|--consumer|--status failed/)
   })
 
   it.each(commands)('prints the usage and examples of the %s command to stdout', async (name) => {
