@@ -75,7 +75,7 @@ async function recordTranscript(block: string, environment: Readonly<Record<stri
     const print = (text: string): void => void (output += text)
     const screen = { out: print, err: print, stdoutIsTerminal: true, outWidth: WIDTH, errWidth: WIDTH }
     await runCli(words, { ...fakeTerminal({ environment }), ...screen })
-    parts.push(`${line}\n${output}`)
+    parts.push(`${line}\n${output.replaceAll(/127\.0\.0\.1:\d+/g, 'db.example.com:5432')}`)
   }
   return parts.join('\n')
 }

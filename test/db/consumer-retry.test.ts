@@ -159,7 +159,13 @@ describe('a retry', () => {
     const { code, out } = await consumer.retry('--dry-run', '--json')
 
     expect(code).toBe(0)
-    expect(JSON.parse(out)).toMatchObject({ dryRun: true, queueArn: consumer.queue.arn, deadLetters: 1, refusals: [] })
+    expect(JSON.parse(out)).toMatchObject({
+      dryRun: true,
+      queueArn: consumer.queue.arn,
+      deadLetters: 1,
+      wasRunning: false,
+      refusals: [],
+    })
     await expectUnchanged(consumer)
   })
 

@@ -6,7 +6,9 @@ import type { Outcome } from '../../../src/core/model/outcome.js'
 import type { Ledger } from '../../../src/local/demo/ledger.js'
 import type { ActionReport } from '../../../src/operations/actions/execute.js'
 import type { Waiting } from '../../../src/operations/actions/waiting.js'
+import type { RetryPreview } from '../../../src/operations/consumers/retry-dead-letters.js'
 import type { Diagnostic } from '../../../src/operations/diagnostics/diagnostic.js'
+import type { ConsumerRow } from '../../../src/store/consumers/list.js'
 import { runOnDatabase } from '../../support/commands/fake-terminal.js'
 import { createSuiteFolder } from '../../support/commands/temporary-folder.js'
 import { passTime } from '../../support/database/pass-time.js'
@@ -33,6 +35,17 @@ const unreachedFields: Readonly<Record<string, readonly string[]>> = {
   actions: ['mayHaveMoreOvertaking', 'paused', 'unconfigured', 'scheduled'] satisfies Field<
     ActionReport['result'] & Waiting
   >[],
+  list: ['isDeleted'] satisfies Field<ConsumerRow>[],
+  // consumer-retry.test.ts checks `wasRunning`.
+  'retry --consumer': [
+    'queueArn',
+    'deadLetterQueueArn',
+    'deadLetters',
+    'hiddenDeadLetters',
+    'wasRunning',
+    'refusals',
+    'cause',
+  ] satisfies (Field<RetryPreview> | 'wasRunning')[],
   'relay-not-running': ['needsRing'] satisfies DiagnosticField<'relay-not-running'>[],
   'relay-crash-loop': ['restarts'] satisfies DiagnosticField<'relay-crash-loop'>[],
   'cleanup-behind': ['pass'] satisfies DiagnosticField<'cleanup-behind'>[],
@@ -165,6 +178,7 @@ beforeAll(async () => {
   await run('checks', 'doctor')
   await run('show', `show ${handledId} --payload`)
 
+  await run('discard --consumer', `discard --consumer stock --id ${handledId} --dry-run`)
   await run('actions', 'release --all --dry-run')
   await run('actions', 'replay --missed-by stock --to sent --from 1d --dry-run')
   await rig.query(`UPDATE outbox.meta SET profile = 'on-demand', tick_seconds = 86400`)
