@@ -154,7 +154,13 @@ it('the on-demand profile rejects an RDS Proxy', () => {
 
 it("the on-demand profile warns if a new cluster's minCapacity prevents auto-pause", () => {
   const getWarnings = (create: object) =>
-    getWarningIds(exampleStack({ profile: 'on-demand', alarms: {}, cluster: { create, database: 'shop' } }))
+    getWarningIds(
+      exampleStack({
+        profile: 'on-demand',
+        alarms: {},
+        cluster: { create: { engineVersion: '17.9', ...create }, database: 'shop' },
+      }),
+    )
 
   expect(getWarnings({ minCapacity: 0 })).not.toContain('clusterNeverPauses')
   expect(getWarnings({})).toContain('clusterNeverPauses')

@@ -215,6 +215,27 @@ test.each(Object.entries(commands))('MySQL can prepare every statement from outb
   expect(await findUnpreparableStatements()).toEqual([])
 })
 
+test("MySQL can prepare every statement that shows or repairs a consumer's failure", async () => {
+  await outbox('migrate --inbox')
+  const [id] = await write(1)
+  await stack.invoke('relay')
+  await mysql.query('CALL outbox.record_failure(?)', [JSON.stringify({ eventId: id, consumer: 'picks' })])
+  requests.mockClear()
+
+  for (const line of [
+    'status',
+    'list --consumer picks',
+    `show ${id} --payload`,
+    ...action('discard --consumer picks --all'),
+    'list --consumer picks --status discarded',
+    ...action(`reopen --consumer picks --id ${id}`),
+  ]) {
+    await outbox(line)
+  }
+
+  expect(await findUnpreparableStatements()).toEqual([])
+})
+
 test('MySQL can prepare the queries that only outbox console uses', async () => {
   const [id] = await write(1)
   const calls = {
@@ -283,7 +304,7 @@ test('MySQL can prepare every statement for a Debezium destination except trigge
 
 test('every CLI command has a prepared statement test or is explicitly exempt', () => {
   const otherCommands = {
-    tried: ['adopt', 'refused', 'console', 'debezium', 'run'],
+    tried: ['reopen', 'adopt', 'refused', 'console', 'debezium', 'run'],
     createsRoutines: ['verify'],
     startsItsOwnDataApi: ['local', 'demo'],
   }
