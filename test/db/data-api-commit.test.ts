@@ -16,6 +16,7 @@ import {
   type NewEvent,
 } from '../../src/client/drivers/data-api.js'
 import { createOutbox as createDrizzleOutbox } from '../../src/client/drivers/drizzle.js'
+import { systemRandom } from '../../src/platform/system-clock.js'
 import type { FaultRule } from '../support/database/data-api.js'
 import { EXISTING_KEY, PlanDatabase } from '../support/library/database.js'
 import { createFastClock } from '../support/library/drivers.js'
@@ -25,7 +26,14 @@ const { api, sdk, target } = server
 const isMysql = server.engine === 'mysql'
 const client = createRdsDataClient(api.clientConfig)
 afterAll(() => client.destroy())
-const database = createDataApiDatabase({ ...target, client: sdk, clock: createFastClock(), defaultDeadlineMs: 20_000 })
+const database = createDataApiDatabase({
+  ...target,
+  client: sdk,
+  clock: createFastClock(),
+  // Without jitter, the last retry starts 3.7 s before the deadline. A later retry could time out.
+  random: { ...systemRandom, next: () => 1 },
+  defaultDeadlineMs: 20_000,
+})
 const outbox = createOutbox()
 
 const THROTTLED = { kind: 'error', name: 'ThrottlingException', status: 429 } as const

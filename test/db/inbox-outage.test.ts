@@ -99,13 +99,22 @@ function describeDataApi<Tx extends { execute(sql: string): PromiseLike<unknown>
       const stuck = gate()
       const recovery = gate()
       onTestFinished(recovery.open)
+      let transactionId: unknown
+      // Hold every commit, because an earlier test's abandoned call can still send one.
       const meanwhile = () => {
-        stuck.open()
+        if (api.requests.at(-1)?.body['transactionId'] === transactionId) {
+          stuck.open()
+        }
         return recovery.opened
       }
-      api.inject({ operation: 'CommitTransaction', fault: { kind: 'held', meanwhile } })
+      api.inject({ operation: 'CommitTransaction', times: Infinity, fault: { kind: 'held', meanwhile } })
+      const effect = async (tx: Tx) => {
+        await tx.execute('SELECT 42')
+        transactionId = api.requests.findLast(({ sql }) => sql === 'SELECT 42')?.body['transactionId']
+      }
 
-      await expect(timeOut(inbox, succeed, { isStuck: stuck.opened })).rejects.toThrow(BLAMES_DATABASE)
+      await expect(timeOut(inbox, effect, { isStuck: stuck.opened })).rejects.toThrow(BLAMES_DATABASE)
+      api.clearFaults()
 
       expect(await unlessHanging(inbox.handle(crypto.randomUUID(), succeed))).toMatchObject({ handled: true })
     })
