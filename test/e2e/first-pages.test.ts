@@ -1,4 +1,4 @@
-// Joins the code from the deploy, write and consume guides, as a reader who pastes them into one app would.
+// Joins the code from the README and the deploy, write and consume guides, as a reader who pastes it into an app would.
 import { randomUUID } from 'node:crypto'
 import path from 'node:path'
 import { SQS } from '@aws-sdk/client-sqs'
@@ -33,33 +33,46 @@ class InlineFunction extends LambdaFunction {
   }
 }
 
-// Build one stack from the guides.
 const assembly = createSuiteFolder()
-const shop = new Stack(createApp(assembly), 'Shop')
+
+/** Runs CDK code in a stack that already has a cluster and two functions. */
+async function createShop(name: string, code: string): Promise<Stack> {
+  const shop = new Stack(createApp(path.join(assembly, name)), 'Shop')
+  const timeout = Duration.seconds(30)
+
+  await runExample(code.replaceAll('(this,', '(shop,'), {
+    ...constructs,
+    CfnOutput,
+    Duration,
+    EventBus,
+    Runtime,
+    NodejsFunction: InlineFunction,
+    shop,
+    orderService: new InlineFunction(shop, 'Service', { timeout }),
+    stockFunction: new InlineFunction(shop, 'Stock', { timeout }),
+    cluster: new rds.DatabaseCluster(shop, 'Database', {
+      engine: rds.DatabaseClusterEngine.auroraPostgres({ version: rds.AuroraPostgresEngineVersion.VER_16_8 }),
+      writer: rds.ClusterInstance.serverlessV2('Writer'),
+      vpc: new Vpc(shop, 'Vpc'),
+      defaultDatabaseName: 'shop',
+      enableDataApi: true,
+    }),
+  })
+  return shop
+}
+
+const [readmeWrite, readmeHandler, readmeStack] = blocksBelow('README.md', '# Outbox Relay', 'ts')
 const stackCode = [
   getCode(DEPLOY, '## Add the construct to your CDK app'),
   getCode(WRITE, USER_HEADING),
   getCode(CONSUME, '## Connect the queue'),
   getCode('docs/operate/cli-tasks.md', '## Set up on-call access'),
 ]
-await runExample(stackCode.join('\n').replaceAll('(this,', '(shop,'), {
-  ...constructs,
-  CfnOutput,
-  Duration,
-  EventBus,
-  Runtime,
-  NodejsFunction: InlineFunction,
-  shop,
-  stockFunction: new InlineFunction(shop, 'Stock', { timeout: Duration.seconds(30) }),
-  cluster: new rds.DatabaseCluster(shop, 'Database', {
-    engine: rds.DatabaseClusterEngine.auroraPostgres({ version: rds.AuroraPostgresEngineVersion.VER_16_8 }),
-    writer: rds.ClusterInstance.serverlessV2('Writer'),
-    vpc: new Vpc(shop, 'Vpc'),
-    defaultDatabaseName: 'shop',
-    enableDataApi: true,
-  }),
-})
-const outbox = shop.node.findChild('Outbox') as constructs.OutboxRelay
+const shops = {
+  'the README': await createShop('readme', readmeStack!),
+  'the guides': await createShop('guides', stackCode.join('\n')),
+}
+const outbox = shops['the guides'].node.findChild('Outbox') as constructs.OutboxRelay
 
 const stack = await startLocalStack({ config: outbox.localConfig, port: 0, relays: 0, inbox: 'off' })
 afterAll(() => stack.stop())
@@ -105,7 +118,9 @@ function buildInsertService(commands: readonly string[]): string {
 
 const firstWrite = getCode(WRITE, '# Write events')
 const [defineEvent, writeTyped] = getCode(WRITE, '## Typed events').replace('export ', '').split('\nawait ')
+const readmeOrder = "const order = { orderId: randomUUID(), sku: 'book', quantity: 2 }\n"
 const writers = {
+  "the README's service": readmeOrder + readmeWrite!,
   "the install guide's INSERT": buildInsertService(blocksBelow(INSTALL, '## Send your first event', 'sh')),
   "the deploy guide's INSERT": buildInsertService(blocksBelow(DEPLOY, '## Send the first event', 'sh')),
   "the write guide's service": firstWrite,
@@ -114,21 +129,24 @@ const writers = {
 
 const firstHandler = getCode(CONSUME, '## Write the handler')
 const handlers = {
-  'first handler': firstHandler,
-  'handler for failures': firstHandler.split('export const')[0]! + getCode(CONSUME, '## Handle failures'),
+  "the README's handler": readmeHandler!,
+  "the consume guide's first handler": firstHandler,
+  "the consume guide's handler for failures":
+    firstHandler.split('export const')[0]! + getCode(CONSUME, '## Handle failures'),
 }
 
-test("the guides' stack has no warnings", () => {
-  expect(Annotations.fromStack(shop).findWarning('*', Match.anyValue())).toEqual([])
+test.each(['the README', 'the guides'] as const)('the stack from %s has no warnings', (name) => {
+  expect(Annotations.fromStack(shops[name]).findWarning('*', Match.anyValue())).toEqual([])
 })
 
 test.each([
-  ["the install guide's INSERT", 'first handler'],
-  ["the deploy guide's INSERT", 'first handler'],
-  ["the write guide's service", 'first handler'],
-  ["the write guide's typed event", 'first handler'],
-  ["the write guide's service", 'handler for failures'],
-] as const)("an order from %s changes the stock once through the consume guide's %s", async (writer, consumer) => {
+  ["the README's service", "the README's handler"],
+  ["the install guide's INSERT", "the consume guide's first handler"],
+  ["the deploy guide's INSERT", "the consume guide's first handler"],
+  ["the write guide's service", "the consume guide's first handler"],
+  ["the write guide's typed event", "the consume guide's first handler"],
+  ["the write guide's service", "the consume guide's handler for failures"],
+] as const)('an order from %s changes the stock once through %s', async (writer, consumer) => {
   await execute('UPDATE stock SET available = 100')
   const handler = (await runAs(stockSecret, handlers[consumer])) as library.SqsHandler
 

@@ -34,7 +34,7 @@ function getRetryHours(consumer: string): number {
 }
 
 it.each([
-  ['docs/start/tutorial.md', 'stock'],
+  ['docs/reference/constructs.md', 'stock'],
   ['examples/serverless/README.md', 'warehouse'],
 ])('%s states how long the %s consumer retries', (page, consumer) => {
   expect(readFileSync(page, 'utf8')).toContain(` ${getRetryHours(consumer)} hours`)

@@ -3,8 +3,8 @@ import type pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { count, outboxDatabase, captureSqlState, type Session } from '../../support/database/outbox-sql.js'
 
-/** The first INSERT in the README. */
-const minimalInsert = /^INSERT INTO outbox\.events [^;]+;/m.exec(readFileSync('README.md', 'utf8'))![0]
+/** The first INSERT in the guide to plain SQL. */
+const minimalInsert = /^INSERT INTO outbox\.events [^;]+;/m.exec(readFileSync('docs/guide/plain-sql.md', 'utf8'))![0]
 
 const database = await outboxDatabase('plain_sql')
 const user = `plain_${database.name}`
@@ -37,10 +37,8 @@ const countRows = async () => ({
 })
 
 describe('a service that writes plain SQL', () => {
-  test('can run the minimal INSERT that the README and the guide show', async () => {
-    for (const file of ['docs/guide/plain-sql.md', 'docs/guide/run-as-a-process.md']) {
-      expect(readFileSync(file, 'utf8')).toContain(minimalInsert)
-    }
+  test('can run the minimal INSERT that the guides show', async () => {
+    expect(readFileSync('docs/guide/run-as-a-process.md', 'utf8')).toContain(minimalInsert)
 
     await service.query(minimalInsert)
     const [row] = await database.query('SELECT * FROM outbox.events')
