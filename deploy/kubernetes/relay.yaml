@@ -1,4 +1,4 @@
-# Runs `outbox run`. For instructions, see docs/guide/run-as-a-process.md.
+# Runs `outbox run`. For instructions, see README.md in this folder.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
