@@ -34,6 +34,7 @@ const cloudEvent = {
 }
 const envelope = JSON.parse(readExample('sns envelope')) as object
 const busEnvelope = JSON.parse(readExample('eventbridge cloudevents')) as object
+const rawBusEnvelope = { ...busEnvelope, resources: [id], detail: { orderId: 42 } }
 
 describe('fromSqs', () => {
   it.each([
@@ -61,7 +62,7 @@ describe('fromSqs', () => {
   it.each([
     ['without an envelope', () => parseRecord(readExample('raw'), true), { traceparent }],
     ['in an SNS envelope', () => parseJsonRecord({ ...envelope, Message: readExample('raw') }), { traceparent }],
-    ['in an EventBridge envelope', () => parseRecord(readExample('eventbridge raw')), {}],
+    ['in an EventBridge envelope', () => parseJsonRecord(rawBusEnvelope), {}],
   ])('finds a raw event %s', (_how, event, context) => {
     expect(event()).toEqual({ id, type: 'OrderCreated', data: { orderId: 42 }, ...context })
   })

@@ -97,25 +97,26 @@ describe('docs/reference/messages.md', () => {
     },
   )
 
-  it('shows the additional fields for a FIFO topic', () => {
+  it('is correct that a FIFO topic receives the same fields as a FIFO queue', () => {
     const { MessageGroupId, MessageDeduplicationId } = sns('cloudevents', `${topicArn}.fifo`)
 
-    expect(JSON.parse(readExample('sns fifo'))).toEqual({ MessageGroupId, MessageDeduplicationId })
+    expect(JSON.parse(readExample('sqs fifo'))).toEqual({ MessageGroupId, MessageDeduplicationId })
   })
 
-  it.each(['cloudevents', 'raw'] as const)(
-    "shows the event that an EventBridge rule's target receives (%s)",
-    (format) => {
-      const entry = eventBridge(format)
-      const text = readExample(`eventbridge ${format}`)
+  it("shows the event that an EventBridge rule's target receives", () => {
+    const entry = eventBridge('cloudevents')
+    const text = readExample('eventbridge cloudevents')
 
-      expect(text).toContain(`"detail": ${entry.Detail!}\n`)
-      expect(JSON.parse(text)).toMatchObject({
-        source: entry.Source,
-        'detail-type': entry.DetailType,
-        resources: entry.Resources ?? [],
-        time: entry.Time!.toISOString().replace('.123', ''),
-      })
-    },
-  )
+    expect(text).toContain(`"detail": ${entry.Detail!}\n`)
+    expect(JSON.parse(text)).toMatchObject({
+      source: entry.Source,
+      'detail-type': entry.DetailType,
+      resources: entry.Resources ?? [],
+      time: entry.Time!.toISOString().replace('.123', ''),
+    })
+  })
+
+  it('is correct that a raw event on EventBridge has the payload as its detail and the ID as its resource', () => {
+    expect(eventBridge('raw')).toMatchObject({ Detail: readExample('raw'), Resources: [event.id] })
+  })
 })
