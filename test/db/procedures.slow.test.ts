@@ -1,7 +1,7 @@
 // Runs the procedures from the manual's pages alongside other traffic. See docs/contributing/testing.md.
 import { expect, test } from 'vitest'
 import { openDatabase } from '../support/procedures/database.js'
-import { parseTableSteps, readSections } from '../support/procedures/manual.js'
+import { readSections } from '../support/procedures/manual.js'
 import { play } from '../support/procedures/player.js'
 import { rows } from '../support/procedures/rows/index.js'
 import { openShop } from '../support/procedures/shop.js'
@@ -13,9 +13,7 @@ const cases = rows.map((row) => [row.title, row] as const)
 test.for(cases)("following the manual doesn't harm other events when %s", { timeout: 900_000 }, async ([, row]) => {
   const names = [row.section].flat()
   expect(names.filter((name) => !sections.has(name))).toEqual([])
-  const [first = '', ...others] = names.map((name) => sections.get(name))
-  const opening = row.tableRow === undefined ? first : parseTableSteps(first).get(row.tableRow)
-  const text = [opening, ...others].join('')
+  const text = names.map((name) => sections.get(name)).join('')
 
   expect(await play(row, text, await openShop(database))).toEqual([])
 })

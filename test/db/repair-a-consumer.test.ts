@@ -10,7 +10,7 @@ import { blocksBelow, fillInPlaceholders } from '../support/commands/manual-step
 import { installEmptyInbox } from '../support/database/pruning.js'
 import { isMysql } from '../support/database/engine.js'
 import { delivered, startQueueRig } from '../support/database/queue-rig.js'
-import { buildCopySql, readMoveSection } from '../support/procedures/event-types.js'
+import { buildCopySql, readCopySection } from '../support/procedures/event-types.js'
 
 const [query = ''] = blocksBelow('docs/operate/replay.md', '### Find all events that a consumer missed', 'sql')
 const [skipSql = ''] = blocksBelow('docs/operate/consumer-failures.md', '## Consumers with another inbox', 'sql')
@@ -80,7 +80,7 @@ test("a service can write the moved type before the guide's copy commits", async
   })
 
   if (rig.engine === 'mysql') {
-    await run(/On MySQL, first run `(.*?)`/.exec(readMoveSection())![1]!)
+    await run(/On MySQL, first run `(.*?)`/.exec(readCopySection())![1]!)
   }
   await run('BEGIN')
   await run(buildCopySql('OrderShipped'))

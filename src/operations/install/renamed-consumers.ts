@@ -51,7 +51,7 @@ export async function checkNoConsumerRenamed(
         'consumers',
         `this deployment replaces the consumer "${name}" with "${successor}", which has a new queue and no inbox records, ` +
           `so it would miss waiting events, and a replay would repeat handled ones. Keep the name, or follow ` +
-          `docs/operate/change-destinations.md#change-a-consumer. If the consumers are unrelated, deploy "${successor}" before you remove "${name}"`,
+          `docs/operate/consumers.md#rename-a-consumer-or-move-a-type. If the consumers are unrelated, deploy "${successor}" before you remove "${name}"`,
       )
     }
   }

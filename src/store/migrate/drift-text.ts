@@ -76,7 +76,7 @@ export function describeChanges(changes: readonly [ChangedDefinition, ...Changed
       return {
         problem:
           `the code of ${routines} differs from this release, so events can be misrouted, refused, repeated or missed by an erasure ` +
-          '(if you pasted a script into your code, also see docs/operate/schema.md#repair-a-pasted-script)',
+          '(if you pasted a script into your code, read it from a file instead, and repeat your erasures after the fix)',
         isWarning: false,
       }
     case 'cache': {

@@ -1,4 +1,4 @@
-// Follows the adoption steps under "Repair a pasted script" in schema.md.
+// `doctor` can't detect a damaged adoption trigger, so adopting the table again must repair it.
 import { expect, it } from 'vitest'
 import { startAdoptionRig } from '../../support/database/adoption-rig.js'
 

@@ -6,6 +6,7 @@ import { nothing, without } from './row.js'
 import type { Shop, ShopEvent } from './shop.js'
 
 export const GUIDE = 'operate/change-destinations.md'
+const COPY_SECTION = 'operate/consumers.md#Copy inbox records'
 export const MOVE_SECTION = `${GUIDE}#Move an event type to another consumer`
 export const CONNECTION_SECTION = `${GUIDE}#Change how a consumer is connected`
 
@@ -51,10 +52,10 @@ export function splitBetweenConsumers(shop: Shop, movedType: string) {
   }
 }
 
-export const readMoveSection = (): string => readSections().get(MOVE_SECTION)!
+export const readCopySection = (): string => readSections().get(COPY_SECTION)!
 
 /** Returns the guide's statement that copies a type's inbox records from `former` to `successor`. */
 export function buildCopySql(type: string): string {
-  const { code } = parseSectionCommands(readMoveSection()).find((command) => command.code.includes('INSERT INTO'))!
+  const { code } = parseSectionCommands(readCopySection()).find((command) => command.code.includes('INSERT INTO'))!
   return fillInPlaceholders(code, { 'old consumer': 'former', 'new consumer': 'successor', 'event type': type })
 }

@@ -60,17 +60,6 @@ export function numberedSteps(section: string) {
   })
 }
 
-/** Returns the rows of a section's two-column table by their first cell, with each sentence as a numbered step. */
-export function parseTableSteps(section: string): ReadonlyMap<string, string> {
-  const [, _separator, ...tableRows] = section.matchAll(/^\| (.*?) \| (.*) \|$/gm)
-  return new Map(
-    tableRows.map(([, name, cell]) => {
-      const sentences = cell!.split(/(?<=\.) (?=[A-Z])/)
-      return [name!, sentences.map((sentence, index) => `${index + 1}. ${sentence}\n`).join('')]
-    }),
-  )
-}
-
 /** Whether a command changes events or their delivery. */
 export const changesEvents = ({ code }: Command): boolean => ACTION.test(code) || OTHER_CHANGE.test(code)
 

@@ -8,8 +8,6 @@ export interface Row {
    * A page under `docs/` and a heading, such as `operate/runbook.md#Failed events`. Multiple sections run in order.
    */
   readonly section: string | readonly string[]
-  /** The first cell of a row in the first section's table. Each sentence in that row is then a step. */
-  readonly tableRow?: string
   /** Chooses the commands to run, if the section offers alternatives. */
   readonly only?: RegExp
   /** Causes the fault, in a shop that has had some traffic. */

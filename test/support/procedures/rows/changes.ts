@@ -121,7 +121,7 @@ export const changeRows: readonly Row[] = [
   },
   {
     title: 'a faulty release that added an event type is rolled back',
-    section: `${GUIDE}#Roll back a consumer`,
+    section: 'operate/consumer-failures.md#Roll back a consumer',
     async cause(shop) {
       shop.traffic = [...shop.traffic, { type: 'OrderPaid', key: 'order-1' }]
       const warehouse = await addSubscriber(shop, 'warehouse', 'ordered', { OrderPlaced: 'throw', OrderPaid: 'throw' })

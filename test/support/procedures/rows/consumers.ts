@@ -1,6 +1,6 @@
 // Procedures that repair one consumer behind a shared bus or topic.
 import { fillInPlaceholders } from '../../commands/manual-steps.js'
-import { DECLARATION_STEP } from '../event-types.js'
+import { DECLARATION_STEP, GUIDE } from '../event-types.js'
 import { nothing, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
@@ -88,7 +88,7 @@ export const consumerRows: readonly Row[] = [
   },
   {
     title: 'a consumer is renamed and its events are later replayed',
-    section: `${page}#Rename a consumer`,
+    section: `${GUIDE}#Rename a subscriber`,
     cause(shop) {
       const stock = shop.consumer('stock')
       return {

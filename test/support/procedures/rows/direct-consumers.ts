@@ -1,20 +1,16 @@
-// The table of changes to a consumer from `addConsumer`. The shop already has a `stock`, so `picking` takes its place.
+// The changes to a consumer from `addConsumer`. The shop already has a `stock`, so `picking` takes its place.
 import { expect } from 'vitest'
 import { CdkShop, listBystanders } from '../cdk-shop.js'
-import { addSubscriber, buildCopySql, GUIDE } from '../event-types.js'
+import { addSubscriber, buildCopySql, type Source } from '../event-types.js'
 import { type Incident, nothing, type Reader, type Row } from '../row.js'
 import type { Shop, ShopEvent } from '../shop.js'
-import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
 
-export const CHANGES_SECTION = `${GUIDE}#Change a consumer`
+export const CONSUMERS_PAGE = 'operate/consumers.md'
 
-const QUEUE_REPLACEMENT = 'Replace a queue destination, change `order` or move the outbox construct'
-const ROLLBACK = 'Recover from a rollback that removed a consumer or a type'
+const QUEUE_REPLACEMENT = "Replace a consumer's queue"
 
 const NAME = 'picking'
 const TYPES = ['OrderPlaced', 'PriceChanged']
-const LONG_AGO = '2020-01-01'
-const REPLAY_VALUES = { '<name>': NAME, '<target>': `${NAME}-replay`, '<start>': LONG_AGO }
 
 interface Change extends Omit<Incident, 'intended'> {
   /** The consumers from `addConsumer` that should handle an event. */
@@ -23,16 +19,15 @@ interface Change extends Omit<Incident, 'intended'> {
 
 type Cause = (shop: Shop, app: CdkShop) => Promise<Change>
 
-function buildRow(tableRow: string, title: string, cause: Cause, laterSections: readonly string[] = []): Row {
+function buildRow(heading: string, title: string, cause: Cause): Row {
   return {
     title: `an addConsumer app ${title}`,
-    section: [CHANGES_SECTION, ...laterSections],
-    tableRow,
+    section: `${CONSUMERS_PAGE}#${heading}`,
     async cause(shop) {
       const { receivers, values, ...incident } = await cause(shop, new CdkShop(shop))
       return {
         ...incident,
-        values: { stock: NAME, ...values },
+        values: { stock: NAME, OrderCancelled: 'PriceChanged', ...values },
         intended: (event) => [...listBystanders(event), ...receivers(event)],
       }
     },
@@ -59,24 +54,11 @@ async function deployLaggingConsumer(shop: Shop, app: CdkShop, order: 'fifo' | '
   return { firstIndex, catchUp }
 }
 
-const pause = (shop: Shop, name: string) => shop.run(`outbox pause --destination ${name} --reason "preparing"`)
-
-/** Follows the replay steps with the bus as the source, and repeats the replay a day later. */
-function replayFromBus(shop: Shop, fix: () => unknown = nothing) {
-  let replay: () => unknown = nothing
-  const replayTypes = ({ commands, run }: Reader) => {
-    const { code } = commands.find((command) => command.code.startsWith('outbox replay'))!
-    replay = () => run(`${code.replace('<name>', 'bus')} --type ${TYPES.join(' --type ')}`)
-    return replay()
-  }
-
-  return {
-    values: REPLAY_VALUES,
-    prose: followReplaySteps({ isOrdered: true, fix, replay: replayTypes }),
-    async afterwards() {
-      await shop.passADay()
-      await replay()
-    },
+/** Returns the step that repeats the section's replay after the scheduled events have been delivered. */
+function repeatReplay(shop: Shop) {
+  return async ({ commands, run }: Reader) => {
+    await shop.passADay()
+    await run(commands.find(({ code }) => code.startsWith('outbox replay'))!.code)
   }
 }
 
@@ -107,7 +89,7 @@ async function deployUnread(shop: Shop, app: CdkShop): Promise<void> {
 }
 
 function buildMoveRow(title: string, movedTypes: readonly string[]): Row {
-  return buildRow('Rename a consumer, or move a type to another', title, async (shop, app) => {
+  return buildRow('Rename a consumer or move a type', title, async (shop, app) => {
     const keptTypes = TYPES.filter((type) => !movedTypes.includes(type))
     await app.deploy({ former: { events: TYPES } })
     const firstIndex = app.deployedAt
@@ -117,10 +99,7 @@ function buildMoveRow(title: string, movedTypes: readonly string[]): Row {
 
     let movedAt = 0
     const successor = { events: movedTypes }
-    const prepare = async () => {
-      await app.deploy({ former: { events: TYPES }, successor: { events: [] } })
-      await pause(shop, 'successor')
-    }
+    const prepare = () => app.deploy({ former: { events: TYPES }, successor: { events: [] } })
     const moveTypes = async () => {
       await app.deploy({ former: { events: keptTypes, handlers: TYPES }, successor })
       movedAt = app.deployedAt
@@ -141,7 +120,7 @@ function buildMoveRow(title: string, movedTypes: readonly string[]): Row {
     return {
       values: { '<old>': 'former', '<new>': 'successor', '<type>': movedTypes },
       prose: [
-        [/Prepare the new consumer/, prepare],
+        [/deploy it with its own function/, prepare],
         [/Move the types in one deployment/, moveTypes],
         [/old consumer has caught up/, catchUp],
         [/copy its inbox records/, copyRecords],
@@ -156,6 +135,35 @@ function buildMoveRow(title: string, movedTypes: readonly string[]): Row {
         const hasMoved = movedTypes.includes(type) && (n >= movedAt || isScheduled === true)
         return [hasMoved ? 'successor' : 'former']
       },
+    }
+  })
+}
+
+function buildSubscriberRow(title: string, source: Source): Row {
+  return buildRow('Move a subscriber to `addConsumer`', title, async (shop, app) => {
+    const events = ['OrderPlaced']
+    await app.deploy({})
+    const consumer = await addSubscriber(shop, NAME, source, { OrderPlaced: 'apply' })
+    consumer.hasInbox = source === 'ordered'
+    const firstIndex = shop.committed.length
+    await shop.work()
+
+    // The function reads both queues, but the old one is behind.
+    const takeOld = consumer.take
+    let isOldQueueRead = false
+    consumer.take = async () => [...(await app.take(NAME)), ...(isOldQueueRead ? await takeOld() : [])]
+
+    return {
+      prose: [
+        [/deploy that change first/, () => (consumer.hasInbox = true)],
+        [/Call `addConsumer` with the same function/, () => app.deploy({ [NAME]: { events: [], handlers: events } })],
+        [/Add its types/, () => app.deploy({ [NAME]: { events } })],
+        [/bus or topic have caught up/, () => (isOldQueueRead = true)],
+        [/already scheduled have been handled/, () => shop.passADay()],
+        [/remove the old subscription/, () => (isOldQueueRead = false)],
+      ],
+      // The subscription also gets earlier events that become due later.
+      receivers: (event) => receiving(events, event.isScheduled === true ? 0 : firstIndex)(event),
     }
   })
 }
@@ -175,46 +183,51 @@ export const directConsumerRows: readonly Row[] = [
       receivers: (event) => (event.type === 'ParcelSent' ? [NAME] : receiving(TYPES, app.deployedAt)(event)),
     }
   }),
-  buildRow(
-    'Add a consumer that needs earlier events in order',
-    'backfills a new consumer',
-    async (shop, app) => {
-      await app.deploy({})
-      const replay = replayFromBus(shop)
-      const prepare = async () => {
-        await app.deploy({ [NAME]: { events: [], hasReplayDestination: true } })
-        await pause(shop, NAME)
-      }
+  buildRow('Backfill from retained events', 'backfills a new consumer from retained events', async (shop, app) => {
+    await app.deploy({})
+    const deploy = (events: readonly string[]) => () => app.deploy({ [NAME]: { events, hasReplayDestination: true } })
 
-      return {
-        ...replay,
-        prose: [
-          [/Prepare it, and add its queue/, prepare],
-          [/Deploy its types/, () => app.deploy({ [NAME]: { events: TYPES, hasReplayDestination: true } })],
-          [/earlier events have reached a destination/, () => shop.deliver()],
-          [/Repeat the replay after any events that were already scheduled/, nothing],
-          // The consumer is already paused.
-          [/outbox pause .*repairing/, nothing],
-          ...replay.prose,
-        ],
-        receivers: receiving(TYPES),
-      }
-    },
-    [REPLAY_STEPS],
-  ),
-  buildRow('Add a type', 'adds a type', async (shop, app) => {
+    return {
+      prose: [
+        [/Deploy the consumer without any types/, deploy([])],
+        [/Add its types/, deploy(TYPES)],
+        [/repeat the replay/, repeatReplay(shop)],
+      ],
+      receivers: receiving(TYPES),
+    }
+  }),
+  buildRow('Backfill from a table', 'backfills a new consumer from a table', async (shop, app) => {
+    await app.deploy({})
+    const types = [...TYPES, 'ProductSnapshot']
+    let firstIndex = 0
+    const deploy = async () => {
+      await app.deploy({ [NAME]: { events: types } })
+      firstIndex = app.deployedAt
+    }
+
+    return {
+      prose: [
+        [/Deploy the consumer with its usual types/, deploy],
+        // test/db/backfill-from-a-table.test.ts runs the script itself.
+        [/Run a script/, () => shop.writeBacklog({ type: 'ProductSnapshot', destination: NAME })],
+        [/remove the snapshot type/, () => app.deploy({ [NAME]: { events: TYPES } })],
+      ],
+      receivers: (event) => receiving(types, firstIndex)(event),
+    }
+  }),
+  buildRow('Add an event type', 'adds a type', async (shop, app) => {
     await app.deploy({ [NAME]: { events: TYPES } })
     const types = [...TYPES, 'OrderPaid']
 
     return {
       prose: [
         [/Deploy the handler and/, () => app.deploy({ [NAME]: { events: types } })],
-        [/deploy the service/, () => (shop.traffic = [{ type: 'OrderPaid', key: 'order-1' }, ...shop.traffic])],
+        [/Deploy the service/, () => (shop.traffic = [{ type: 'OrderPaid', key: 'order-1' }, ...shop.traffic])],
       ],
       receivers: receiving(types, app.deployedAt),
     }
   }),
-  buildRow('Remove a type', 'removes a type while its consumer has a backlog', async (shop, app) => {
+  buildRow('Remove an event type', 'removes a type while its consumer has a backlog', async (shop, app) => {
     const { firstIndex, catchUp } = await deployLaggingConsumer(shop, app)
     const events = ['PriceChanged']
     let removedAt = 0
@@ -228,7 +241,7 @@ export const directConsumerRows: readonly Row[] = [
         [/Remove the type from `events`/, removeType],
         [/Wait until its scheduled events/, () => shop.passADay()],
         [/the consumer has caught up/, catchUp],
-        [/remove its handler/, () => app.deploy({ [NAME]: { events } })],
+        [/Remove its handler/, () => app.deploy({ [NAME]: { events } })],
       ],
       receivers: (event) => receiving(event.n < removedAt ? TYPES : events, firstIndex)(event),
     }
@@ -254,34 +267,8 @@ export const directConsumerRows: readonly Row[] = [
   }),
   buildMoveRow('renames a consumer that has a backlog', TYPES),
   buildMoveRow('moves a type away from a consumer that has a backlog', ['OrderPlaced']),
-  buildRow('Replace a `ConsumerQueue`', 'replaces a ConsumerQueue that has a backlog', async (shop, app) => {
-    const events = ['OrderPlaced']
-    await app.deploy({})
-    const consumer = await addSubscriber(shop, NAME, 'ordered', { OrderPlaced: 'apply' })
-    const firstIndex = shop.committed.length
-    await shop.work()
-
-    // The function reads both queues, but the old one is behind.
-    const takeOld = consumer.take
-    let isOldQueueRead = false
-    consumer.take = async () => [...(await app.take(NAME)), ...(isOldQueueRead ? await takeOld() : [])]
-    const prepare = async () => {
-      await app.deploy({ [NAME]: { events: [], handlers: events } })
-      await pause(shop, NAME)
-    }
-
-    return {
-      prose: [
-        [/Prepare a consumer with the same function/, prepare],
-        [/Deploy its types/, () => app.deploy({ [NAME]: { events } })],
-        [/bus or topic have caught up/, () => (isOldQueueRead = true)],
-        [/already scheduled have been handled/, () => shop.passADay()],
-        [/remove the `ConsumerQueue`/, () => (isOldQueueRead = false)],
-      ],
-      // The subscription also gets earlier events that become due later.
-      receivers: (event) => receiving(events, event.isScheduled === true ? 0 : firstIndex)(event),
-    }
-  }),
+  buildSubscriberRow('takes over from a ConsumerQueue that has a backlog', 'ordered'),
+  buildSubscriberRow("takes over from a bus's subscriber that has a backlog and no inbox", 'bus'),
   buildRow(QUEUE_REPLACEMENT, 'replaces a queue destination that has a backlog', async (shop, app) => {
     await app.deploy({})
     const firstIndex = shop.committed.length
@@ -311,7 +298,7 @@ export const directConsumerRows: readonly Row[] = [
   buildQueueReplacementRow('moves its outbox construct while a consumer has a backlog', 'construct'),
   ...(['consumer', 'type'] as const).map((removed) =>
     buildRow(
-      ROLLBACK,
+      'Restore a removed consumer or type',
       `recovers from a rollback that removed a ${removed}`,
       async (shop, app) => {
         const start = await shop.now()
@@ -320,18 +307,16 @@ export const directConsumerRows: readonly Row[] = [
         await shop.work()
         await app.deploy(removed === 'type' ? { [NAME]: { events: ['PriceChanged'] } } : {})
 
-        const replay = replayFromBus(shop, async () => {
+        const restore = async () => {
           await app.deploy({ [NAME]: { events: TYPES, hasReplayDestination: true } })
           shop.consumer(NAME).isRunning = true
-        })
+        }
         return {
-          ...replay,
-          values: { ...replay.values, '<start>': start },
+          values: { '<start>': start },
           prose: [
-            [/Redeploy as the fix/, nothing],
-            [/Repeat the replay after any events that were scheduled/, nothing],
-            [/Delete any retained queues/, nothing],
-            ...replay.prose,
+            [/Deploy the consumer with its original name/, restore],
+            [/repeat the replay/, repeatReplay(shop)],
+            [/delete any retained queues/, nothing],
           ],
           // The second replay also finds earlier events that became due later.
           receivers: (event) => receiving(TYPES, event.isScheduled === true ? 0 : firstIndex)(event),
@@ -339,7 +324,6 @@ export const directConsumerRows: readonly Row[] = [
           reorderedAt: removed === 'type' ? [NAME] : [],
         }
       },
-      [REPLAY_STEPS],
     ),
   ),
 ]

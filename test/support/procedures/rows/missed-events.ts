@@ -1,7 +1,7 @@
 // The runbook's section for the missed events alarm. The reader takes each value from `outbox status`.
 import { expect } from 'vitest'
 import type { Check } from '../../../../src/operations/format/checks.js'
-import { addSubscriber, DECLARATION_STEP, limitToTypes } from '../event-types.js'
+import { addSubscriber, DECLARATION_STEP, GUIDE, limitToTypes } from '../event-types.js'
 import { parseSectionCommands, readSections } from '../manual.js'
 import { nothing, type Reader, type Row, without } from '../row.js'
 import type { Shop } from '../shop.js'
@@ -141,7 +141,7 @@ export const missedEventsRows: readonly Row[] = [
   },
   {
     title: 'events look missed because a release renamed an inbox',
-    section: 'operate/replay.md#Rename a consumer',
+    section: `${GUIDE}#Rename a subscriber`,
     async cause(shop) {
       await declareConsumer(shop, 'stock')
       const stock = shop.consumer('stock')

@@ -3,17 +3,17 @@ import { expect } from 'vitest'
 import { fillInPlaceholders } from '../../commands/manual-steps.js'
 import {
   addSubscriber,
+  buildCopySql,
   CONNECTION_SECTION,
   DECLARATION_STEP,
   deploySubscriber,
   IDLE,
   limitToTypes,
   MOVE_SECTION,
-  readMoveSection,
   type Source,
   splitBetweenConsumers,
 } from '../event-types.js'
-import { parseSectionCommands } from '../manual.js'
+import { parseSectionCommands, readSections } from '../manual.js'
 import { type Incident, nothing, type Reader, type Row } from '../row.js'
 import type { Shop } from '../shop.js'
 
@@ -66,11 +66,10 @@ async function prepareMove(shop: Shop, { from, to, deployedFirst }: Move, route:
       '<new>': to,
       '<name>': [...new Set([from, to])],
       '<event type>': TYPE,
-      '<old consumer>': 'former',
-      '<new consumer>': 'successor',
     },
     prose: [
       [/are empty/, () => (former.isRunning = true)],
+      [/Copy the type's inbox records/, () => shop.database.query(buildCopySql(TYPE))],
       [/Deploy both consumers/, deployBoth],
       DECLARATION_STEP,
       [/remove `<old>` from the route/, () => shop.deploy({}, { [TYPE]: [to] })],
@@ -83,7 +82,7 @@ async function prepareMove(shop: Shop, { from, to, deployedFirst }: Move, route:
 }
 
 const findMoveCommand = (words: string) =>
-  parseSectionCommands(readMoveSection()).find(({ code }) => code.includes(words))!
+  parseSectionCommands(readSections().get(MOVE_SECTION)!).find(({ code }) => code.includes(words))!
 
 /** Makes the bus fall behind, using a pause to simulate an outage. Returns the step that waits for the guide's query. */
 async function delayBus(shop: Shop) {

@@ -5,7 +5,7 @@ import type { Shop } from '../shop.js'
 
 const page = 'operate/replay.md'
 const TARGET_SECTION = `${page}#Replay to one consumer`
-const RESTORE_SECTION = `${page}#Restore a FIFO consumer`
+const RESTORE_SECTION = "operate/restore.md#Restore a consumer's database"
 const LONG_AGO = '2020-01-01'
 
 export const REPLAY_STEPS = `${page}#Pause, fix, replay and resume`

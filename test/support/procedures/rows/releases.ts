@@ -7,7 +7,6 @@ import type { Shop, ShopEvent } from '../shop.js'
 import { followReplaySteps, REPLAY_STEPS } from './ordered-replays.js'
 
 const runbook = 'operate/runbook.md'
-const BROKEN_RELEASE = `${runbook}#A release broke a consumer`
 const RETAINED_QUEUE = `${runbook}#A consumer was removed or replaced`
 
 /** Routes that leave parcels unrouted. */
@@ -40,26 +39,23 @@ function handOverParcels(shop: Shop) {
 export const releaseRows: readonly Row[] = [
   {
     title: "a release makes a FIFO consumer's handler fail",
-    section: BROKEN_RELEASE,
+    section: 'operate/consumer-failures.md#Roll back a consumer',
     cause(shop) {
       const orders = shop.consumer('orders')
       orders.handlers = { OrderPlaced: 'throw', '*': 'apply' }
 
       return {
         prose: [
-          [/Stop the consumer/, () => (orders.isRunning = false)],
-          [/roll back the handler/, () => (orders.handlers = { '*': 'apply' })],
-          [/calls another service/, nothing],
-          [/If the dead-letter queue has messages/, nothing],
-          [/Start the consumer/, () => (orders.isRunning = true)],
-          [/Retry any dead letters/, nothing],
+          [/stop the consumer/, () => (orders.isRunning = false)],
+          [/Deploy the consumer/, () => (orders.handlers = { '*': 'apply' })],
+          [/start the consumer/, () => (orders.isRunning = true)],
         ],
       }
     },
   },
   {
     title: "a release has moved a FIFO consumer's oldest messages to the dead-letter queue",
-    section: [BROKEN_RELEASE, REPLAY_STEPS],
+    section: ['operate/replay.md#Replay dead letters in order', REPLAY_STEPS],
     async cause(shop) {
       const orders = shop.consumer('orders')
       const start = await shop.now()
@@ -73,15 +69,11 @@ export const releaseRows: readonly Row[] = [
       return {
         values: { '<name>': 'orders', '<target>': 'orders-replay', '<start>': start },
         prose: [
-          [/Stop the consumer/, () => (orders.isRunning = false)],
-          [/roll back the handler/, () => (orders.handlers = { '*': 'apply' })],
-          [/calls another service/, nothing],
+          [/stop the consumer/, () => (orders.isRunning = false)],
           [/including the purge/, nothing],
-          // The reader reaches these two steps after the replay.
-          [/Start the consumer if it's still stopped/, nothing],
-          [/Retry any dead letters/, nothing],
           ...followReplaySteps({
             isOrdered: true,
+            fix: () => (orders.handlers = { '*': 'apply' }),
             addDestination: addReplayDestination(shop, 'orders'),
             purge: () => orders.purge(),
             start: () => (orders.isRunning = true),
@@ -126,8 +118,8 @@ export const releaseRows: readonly Row[] = [
     },
   },
   {
-    title: 'a consumer that was removed by mistake is restored with a new queue',
-    section: [RETAINED_QUEUE, REPLAY_STEPS],
+    title: 'a consumer whose events have no other destination is restored with a new queue',
+    section: 'operate/consumers.md#Restore a removed consumer or type',
     async cause(shop) {
       const start = await shop.now()
       await abandonMessages(shop)
@@ -138,21 +130,15 @@ export const releaseRows: readonly Row[] = [
       const restore = async () => {
         const queue = await shop.targets.fifoQueue('successor')
         shop.consumer('successor').inboxName = 'former'
-        await shop.deploy({ former: queue }, { ParcelSent: ['former'] })
+        await shop.deploy({ former: queue, 'former-replay': queue }, { ParcelSent: ['former'] })
       }
 
       return {
-        values: { '<name>': 'former', '<target>': 'successor-replay', '<start>': start },
+        values: { stock: 'former', '--destination': 'former', '--type': 'ParcelSent', '<start>': start },
         prose: [
-          [/whether the events are still needed/, nothing],
-          [/has a different name/, nothing],
-          [/Restore it under its original name/, nothing],
-          [/Delete both retained queues/, nothing],
-          ...followReplaySteps({
-            isOrdered: true,
-            fix: restore,
-            addDestination: addReplayDestination(shop, 'successor'),
-          }),
+          [/Deploy the consumer with its original name/, restore],
+          [/repeat the replay/, nothing],
+          [/delete any retained queues/, nothing],
         ],
         intended: handOverParcels(shop),
       }
@@ -174,7 +160,7 @@ export const releaseRows: readonly Row[] = [
           [/whether the events are still needed/, nothing],
           [/copy the old name's inbox records/, () => shop.database.query(buildCopySql('ParcelSent'))],
           [/`--destination` set to the old name/, nothing],
-          [/Then \[reroute\]/, () => shop.run('outbox reroute --destination former --to successor --reason renamed')],
+          [/\[Reroute\]/, () => shop.run('outbox reroute --destination former --to successor --reason renamed')],
           [/Delete both retained queues/, nothing],
           ...followReplaySteps({ isOrdered: false }),
         ],
