@@ -343,7 +343,7 @@ describe('inbox pruning with retentionDays', () => {
 
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining('DELETE'), 'InboxPruneWarning'],
-      ['the inbox was not pruned: it took too long', 'InboxPruneWarning'],
+      [expect.stringMatching(/^the inbox was not pruned: it took too long\. .* vacuum /), 'InboxPruneWarning'],
     ])
   })
 })
