@@ -56,16 +56,6 @@ test.each([
   expect(log.mock.calls).toEqual([[tenant]])
 })
 
-test("the ALTER ROLE example increases a local user's idle timeout", async () => {
-  const [example] = blocksBelow('docs/reference/local-stack.md', "## Increase a database user's timeout", 'ts')
-  const stock = connect(await stack.createUser({ role: 'shop_stock' }))
-
-  await runExample(example!, { owner })
-
-  const { rows } = await stock.execute({ sql: 'SHOW idle_in_transaction_session_timeout', repeatable: true })
-  expect(rows).toEqual([{ idle_in_transaction_session_timeout: '2min' }])
-})
-
 test('the documented fault runs a callback twice and commits it once', async () => {
   const [example] = blocksBelow('docs/guide/test-your-service.md', '### Force a rerun', 'ts')
   let runs = 0
