@@ -12,6 +12,8 @@ const ORM_MEMBERS = ['clientVersion', 'driverError', 'criteria', 'getEntity']
 /** Knex starts the message of any error with its statement, which includes the values on MySQL. */
 const LEADING_STATEMENT =
   /^\s*((insert( ignore)?|replace) into|delete from|update \S+ set|select [\d*`"'(]|select (distinct |\w+\(|\S+(,| from| as))|with \S+ as|call \S+\()/is
+/** The lookbehind keeps the search linear if a quoted value has a long run of spaces. */
+const TRAILING_DETAILS = /(?<![;\s])[;\s]*\b(Detail|Hint|Position|SQLState|Error code): .*/s
 /** These patterns match only the end of a message or its start, where no value can imitate them. */
 const CONSTRAINT_NAMES = [
   /^[\w ]+(?:"\w+" )?violates [a-z -]+ constraint "(\w+)"/,
@@ -98,5 +100,5 @@ function findServerText(fields: Fields): string {
   return String(text)
     .replace(/^.* - (?=[a-z])/s, (prefix) => (LEADING_STATEMENT.test(prefix) ? '' : prefix))
     .replace(/^ERROR: /, '')
-    .replace(/;? *\n? *\b(Detail|Hint|Position|SQLState|Error code): .*/s, '')
+    .replace(TRAILING_DETAILS, '')
 }

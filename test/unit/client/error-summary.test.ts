@@ -109,6 +109,10 @@ describe("an error's message", () => {
     ['the Data API', createError(`Cannot parse ${SECRET}`, { name: 'ValidationException', $metadata: {} })],
     ["Supabase's result", catchError(() => checkHandlerResult({ data: null, error: supabaseError }))],
     [
+      'a value with a long run of spaces, which a pattern must not backtrack through',
+      createError(`invalid input: "${' '.repeat(1_000_000)}${SECRET}"`, { severity: 'ERROR', code: '22P02' }),
+    ],
+    [
       'a value that imitates a constraint',
       createError('invalid input: "x violates check constraint "ann""', { severity: 'ERROR', code: '22P02' }),
     ],
