@@ -49,18 +49,14 @@ beforeEach(() => {
 })
 
 describe('the inbox', () => {
-  // Kysely doesn't expose MySQL's status flags.
-  it.for(otherDrivers.filter(({ name }) => !isMysql || name !== 'Kysely'))(
-    'succeeds and warns once if handlers commit as their last step, with $name',
-    async (driver) => {
-      for (const event of ['a', 'b']) {
-        await driver.inbox.handle(`${event}/${id}`, (tx) => sendAll(driver, tx, ['BEGIN', insertRow(), 'COMMIT']))
-      }
+  it.for(otherDrivers)('succeeds and warns once if handlers commit as their last step, with $name', async (driver) => {
+    for (const event of ['a', 'b']) {
+      await driver.inbox.handle(`${event}/${id}`, (tx) => sendAll(driver, tx, ['BEGIN', insertRow(), 'COMMIT']))
+    }
 
-      expect(await database.storedBy(id)).toEqual(['row', 'row', 'record of a', 'record of b'])
-      expect(warnings).toEqual([EARLY_END])
-    },
-  )
+    expect(await database.storedBy(id)).toEqual(['row', 'row', 'record of a', 'record of b'])
+    expect(warnings).toEqual([EARLY_END])
+  })
 
   it.for(drivers)("doesn't warn about savepoints, a nested inbox or a failure, with $name", async (driver) => {
     const effect = async (tx: unknown) => {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { PlanDatabase } from '../support/library/database.js'
 import { play } from '../support/library/player.js'
 import { brokenRules, describeCall } from '../support/library/rules.js'
@@ -41,3 +41,40 @@ for (const { driver, label, timeout, checkPlans } of listSuites(drivers, 'thrott
     }),
   )
 }
+
+// Plans only lose a direct connection's responses. For Prisma on MySQL, see limits.ts.
+const directDrivers = drivers.filter((driver) => driver.loseCommitRequest && driver.rejectsControlSql !== true)
+
+describe.for(directDrivers)("if the inbox's commit never reaches the database, with $name", (driver) => {
+  const INSERT_ROW = "INSERT INTO marks VALUES (-1, 'row')"
+
+  test.for<[string, string, string[]]>([
+    ['uses a savepoint', 'handled', ['SAVEPOINT part', 'ROLLBACK TO part', INSERT_ROW]],
+    ['commits as its last step', 'skipped', ['COMMIT']],
+    ['commits and chains', 'PartlyHandled', ['/* step */ COMMIT WORK AND CHAIN', INSERT_ROW]],
+    ['commits and begins again', 'PartlyHandled', ['COMMIT', 'START TRANSACTION', INSERT_ROW]],
+  ])('the redelivery to a handler that %s is %s', async ([, expectedOutcome, statements]) => {
+    const warnings = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => {
+      warnings.mockRestore()
+      driver.stopLosing()
+    })
+    const eventId = crypto.randomUUID()
+
+    const delivery = driver.inbox.handle(eventId, async (tx) => {
+      for (const sql of [INSERT_ROW, ...statements]) {
+        await driver.send(tx, sql)
+      }
+      driver.loseCommitRequest?.()
+    })
+    await expect(delivery).rejects.toThrow()
+
+    const outcome = await driver.inbox
+      .handle(eventId, () => Promise.resolve())
+      .then(
+        ({ handled }) => (handled ? 'handled' : 'skipped'),
+        (error: unknown) => (error as { code?: string }).code,
+      )
+    expect(outcome).toBe(expectedOutcome)
+  })
+})

@@ -73,6 +73,8 @@ export interface Driver<Tx = unknown> {
   readonly throttler?: Throttler
   /** Loses the next call or the next commit. A direct connection always loses the response, and breaks. */
   lose(call: 'next' | 'commit', loss: Loss): void
+  /** Breaks a direct connection before its next commit reaches the server. */
+  readonly loseCommitRequest?: () => void
   /** Cancels a pending loss. */
   stopLosing(): void
 }
@@ -86,7 +88,7 @@ export interface Library<Tx = never> extends Pick<
   readonly database: unknown
 }
 
-type Network = Pick<Driver, 'lose' | 'stopLosing'>
+type Network = Pick<Driver, 'lose' | 'loseCommitRequest' | 'stopLosing'>
 
 export async function createDriver<Tx>(
   { name, share, build }: { name: DriverName; share: number; build: Build },
@@ -107,6 +109,7 @@ export async function startDirectNetwork(database: PlanDatabase) {
 
   const createNetwork = (commit: string): Network => ({
     lose: (call) => proxy.dropReply(call === 'commit' ? commit : ''),
+    loseCommitRequest: () => proxy.dropRequest(commit),
     stopLosing: () => proxy.restore(),
   })
   return { url: proxy.url(database.url), createNetwork }

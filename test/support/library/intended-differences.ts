@@ -8,9 +8,8 @@ const RELEASE: ReleasedCommit = '11456cb8'
 
 /** Each entry receives a plan's calls on the release. */
 const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => boolean>> = {
-  "on PostgreSQL, a redelivery fails if a handler committed and the inbox's own commit then failed": ([first]) =>
-    first?.database.engine === 'postgres' &&
-    first.plan.role === 'consumer' &&
+  "a redelivery fails if a handler committed and the inbox's own commit then failed": ([first]) =>
+    first?.plan.role === 'consumer' &&
     first.error !== undefined &&
     first.attempts.some(({ hasEndedEarly, hasReturned }) => hasEndedEarly && hasReturned),
 

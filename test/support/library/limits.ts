@@ -94,12 +94,12 @@ export const limits: readonly Limit[] = [
   },
   {
     description:
-      "MySQL doesn't show that a handler has committed and started another transaction. If the inbox's own commit is " +
-      'then lost, redeliveries are skipped, so the later steps never take effect.',
-    appliesTo: ({ database, plan, error, attempts: [first] }) =>
+      "Only the SQL text shows that a MySQL handler has started another transaction, and Prisma hides it. If the inbox's " +
+      'own commit is lost after a COMMIT AND CHAIN, redeliveries are skipped, so the later steps never take effect.',
+    appliesTo: ({ database, driver, plan, error, attempts: [first] }) =>
       database.engine === 'mysql' &&
-      plan.role === 'consumer' &&
-      plan.steps.some((step) => step.kind === 'control' && ['COMMIT AND CHAIN', 'BEGIN'].includes(step.action)) &&
+      driver.entry === 'prisma' &&
+      plan.steps.some((step) => step.kind === 'control' && step.action === 'COMMIT AND CHAIN') &&
       error !== undefined &&
       first?.hasEndedEarly === true &&
       first.mayHaveLostCommit,

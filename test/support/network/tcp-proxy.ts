@@ -19,6 +19,8 @@ export interface TcpProxy {
   refuse(): void
   /** Forwards the next request that contains `text` and resets its connection when the reply arrives. */
   dropReply(text?: string): void
+  /** Resets the connection of the next request that contains `text` instead of forwarding it. */
+  dropRequest(text: string): void
   /** Delays the data in each direction. */
   latency(ms: number): void
   /** Sends new connections to another port, as a DNS change does. */
@@ -38,6 +40,7 @@ export async function startTcpProxy(targetPort: number): Promise<TcpProxy> {
   const links = new Set<Link>()
   let mode: 'forward' | 'hang' | 'refuse' = 'forward'
   let dropAfter: string | undefined
+  let dropBefore: string | undefined
   let latencyMs = 0
   let accepted = 0
 
@@ -93,6 +96,10 @@ export async function startTcpProxy(targetPort: number): Promise<TcpProxy> {
     const link: Link = { sockets: [client, upstream], held: mode === 'hang' ? [] : undefined }
     links.add(link)
     client.on('data', (data) => {
+      if (dropBefore !== undefined && data.includes(dropBefore)) {
+        dropBefore = undefined
+        reset(link)
+      }
       if (dropAfter === undefined || !data.includes(dropAfter)) {
         return
       }
@@ -124,11 +131,13 @@ export async function startTcpProxy(targetPort: number): Promise<TcpProxy> {
       links.forEach(reset)
     },
     dropReply: (text = '') => void (dropAfter = text),
+    dropRequest: (text) => void (dropBefore = text),
     latency: (ms) => void (latencyMs = ms),
     retarget: (newPort) => void (targetPort = newPort),
     restore() {
       mode = 'forward'
       dropAfter = undefined
+      dropBefore = undefined
       latencyMs = 0
       for (const link of links) {
         for (const step of link.held ?? []) {

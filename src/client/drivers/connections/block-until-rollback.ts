@@ -1,12 +1,12 @@
 // The server can't make a commit fail on MySQL, or in a PostgreSQL transaction that an error has aborted. In those
 // cases, the client intercepts the commit. Other statements still run because the connection might return to its pool
-// in a way that we can't see. The same interception tells a running write that its transaction has ended.
+// in a way that we can't see. The same interception tells a running write or handler that its transaction has ended.
 import { toFields } from '../../../platform/value-types.js'
 import type { EngineName } from '../../../store/shared/engine-name.js'
 import { FAILING_SQL } from '../../../store/shared/failed-write.js'
-import type { WriteProgress } from '../../../store/shared/writing-port.js'
+import type { EndWatcher, WriteProgress } from '../../../store/shared/writing-port.js'
 import { isPgClient } from './connections.js'
-import { parseControl } from './control-statement.js'
+import { parseControl, type ControlStatement } from './control-statement.js'
 
 type Method = (this: unknown, ...args: unknown[]) => unknown
 
@@ -24,13 +24,13 @@ interface KyselyProvider {
 }
 
 /** A running call that the guard notifies of the statements that would undo it. */
-export interface Watcher extends Pick<WriteProgress, 'hasLeftTransaction'> {
+export interface Watcher extends EndWatcher {
   hasRolledBackToSavepoint?: boolean
 }
 
 /** The state of an intercepted connection. Concurrent writes share it so that each method is wrapped only once. */
 interface Guard {
-  /** The running writes to notify if the transaction ends. */
+  /** The running writes and handlers to notify if the transaction ends. */
   readonly writes: Set<Watcher>
   /** Set while a failed write blocks the commit. */
   failure: { readonly engine: EngineName; readonly laterSavepoints: Set<string | undefined> } | undefined
@@ -72,12 +72,25 @@ export async function blockKysely(provider: KyselyProvider, engine: EngineName):
 
 /** Watches a pg or mysql2 connection if its version doesn't report the transaction's status. Returns a stop function. */
 export function watchConnection(client: unknown, progress: WriteProgress): () => void {
+  const { getTransactionStatus, serverStatus } = toFields(findProtocol(client)?.connection)
+  const reportsStatus = getTransactionStatus !== undefined || serverStatus !== undefined
+  return reportsStatus ? ignore : watchStatements(client, progress)
+}
+
+/** Watches a pg or mysql2 connection, regardless of its version. Returns a stop function. */
+export function watchStatements(client: unknown, watcher: Watcher): () => void {
   const found = findProtocol(client)
-  const { getTransactionStatus, serverStatus } = toFields(found?.connection)
-  if (found === undefined || getTransactionStatus !== undefined || serverStatus !== undefined) {
-    return ignore
-  }
-  return watch(getGuard(found.connection, found.protocol), progress)
+  return found === undefined ? ignore : watch(getGuard(found.connection, found.protocol), watcher)
+}
+
+/** Watches the connection of a Kysely transaction. Resolves to a stop function. */
+export async function watchKyselyStatements(provider: KyselyProvider, watcher: Watcher): Promise<() => void> {
+  let stop = ignore
+  await provider.provideConnection((connection) => {
+    stop = watchKyselyConnection(connection, watcher)
+    return Promise.resolve()
+  })
+  return stop
 }
 
 /** Watches a Kysely connection, which older versions still provide after a rollback. Returns a stop function. */
@@ -125,8 +138,9 @@ function getGuard(connection: object, protocol: Protocol): Guard {
 
   const restores = protocol.methods.map((name) =>
     interceptMethod(connection, name, (target, args, proceed) => {
-      const { keyword, savepoint } = RESET_METHODS.includes(name) ? { keyword: 'rollback' } : parseControl(args[0])
-      const blockedEngine = noteStatement(guard, keyword, savepoint)
+      const statement = RESET_METHODS.includes(name) ? { keyword: 'rollback' } : parseControl(args[0])
+      const { keyword } = statement
+      const blockedEngine = noteStatement(guard, statement)
       if (blockedEngine === undefined || keyword === 'rollback') {
         return proceed()
       }
@@ -156,7 +170,8 @@ function getGuard(connection: object, protocol: Protocol): Guard {
 }
 
 /** Updates the guard for a statement that's about to be sent. Returns the engine if the statement ends a block. */
-function noteStatement(guard: Guard, keyword?: string, savepoint?: string): EngineName | undefined {
+function noteStatement(guard: Guard, statement: ControlStatement): EngineName | undefined {
+  const { keyword, savepoint, startsTransaction = false } = statement
   const { writes, failure } = guard
   if (keyword === 'savepoint' && savepoint !== undefined) {
     failure?.laterSavepoints.add(savepoint)
@@ -169,6 +184,7 @@ function noteStatement(guard: Guard, keyword?: string, savepoint?: string): Engi
   for (const progress of writes) {
     if (savepoint === undefined) {
       progress.hasLeftTransaction = true
+      progress.isInLaterTransaction = startsTransaction
     } else {
       progress.hasRolledBackToSavepoint = true
     }
