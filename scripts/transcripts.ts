@@ -5,7 +5,6 @@
 // Each page gets its own copy of a database in which a relay has worked on `shopSql`. Its code blocks then run from top
 // to bottom:
 //   ```console              each line that begins with "$ outbox" is a command
-//   ```sql run              is executed
 //   ```json save=NAME       becomes a file in the working directory
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -89,13 +88,10 @@ async function runPage(
   let position = 0
   const staleLines: number[] = []
 
-  const blocks = page.matchAll(/^```(console|sql run|json save=(\S+))\n([^]*?)^```$/gm)
+  const blocks = page.matchAll(/^```(console|json save=(\S+))\n([^]*?)^```$/gm)
   for (const { 0: block, 1: kind, 2: name, 3: body = '', index } of blocks) {
     if (name !== undefined) {
       await writeFile(name, body)
-    }
-    if (kind === 'sql run') {
-      await execute(url, body)
     }
     if (kind !== 'console') {
       continue

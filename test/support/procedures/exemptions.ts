@@ -70,15 +70,12 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
       `aws sqs delete-message --queue-url "<queue URL>" --receipt-handle "$(jq -r '.Messages[0].ReceiptHandle' message.json)"`,
     ],
   },
+  "guide/personal-data.md#Erase a person's events": {
+    test: 'test/db/queue/erasure-other-people.test.ts',
+    commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --containing c-1042 --reason "request 88"'],
+  },
 
   // These show the output of single commands.
-  "guide/personal-data.md#Erase a person's events": {
-    test: 'scripts/transcripts.ts',
-    commands: [
-      'outbox erase --containing c-1042 --dry-run',
-      'outbox erase --containing c-1042 --partial-matches keep --reason "request 88"',
-    ],
-  },
   'reference/cli.md#Change events': {
     test: 'scripts/transcripts.ts',
     commands: [
