@@ -158,6 +158,21 @@ it("a message waits for an abandoned recording's only connection before it start
   expect(effect).toHaveBeenCalledOnce()
 })
 
+it("onFailure starts after the recording's transaction, whose rollback would undo its writes on one connection", async () => {
+  const response = Promise.withResolvers<never>()
+  recordFailure.mockReturnValue(response.promise)
+  const onFailure = vi.fn()
+
+  const delivery = sqsHandler(createWrapperInbox(), { Paid: fail }, onFailure)({ Records: [createRecord()] })
+  await vi.advanceTimersByTimeAsync(0)
+  expect(recordFailure).toHaveBeenCalledOnce()
+  expect(onFailure).not.toHaveBeenCalled()
+
+  response.reject(OUTAGE)
+  expect(await delivery).toEqual(FAILED_BATCH)
+  expect(onFailure).toHaveBeenCalledExactlyOnceWith(FAILURE, expect.anything())
+})
+
 describe('sqsHandler', () => {
   const deliver = (records: readonly object[], context?: unknown) =>
     sqsHandler(createAutocommittingInbox(), { Paid: fail })({ Records: records as never }, context)
