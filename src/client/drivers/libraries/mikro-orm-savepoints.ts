@@ -48,11 +48,26 @@ export async function withSavepointCheck<Tx, Value>(tx: Tx, work: (tx: Tx) => Pr
 }
 
 /**
- * Runs a call's first statement, and throws if a rollback was queued behind it. A nested transaction still accepts
- * statements after its rollback, so the call's next one would be stored. Has no effect on other libraries.
+ * Creates a function that runs a call's first statement, and throws if a rollback was queued behind it. A nested
+ * transaction still accepts statements after its rollback, so the call's next one would be stored. Has no effect on
+ * other libraries.
  */
-export function withRollbackCheck<Value>(tx: unknown, run: () => Promise<Value>): Promise<Value> {
-  return isMikroOrmOnKysely(tx) ? runAndCheckQueue(tx.getTransactionContext().getExecutor(), run) : run()
+export function createRollbackCheck<Value>(): (tx: unknown, run: () => Promise<Value>) => Promise<Value> {
+  // Concurrent calls share one check. Separate checks would overtake each other in Kysely's queue and reorder events.
+  const checks = new WeakMap<object, Promise<Value>>()
+
+  return (tx, run) => {
+    if (!isMikroOrmOnKysely(tx)) {
+      return run()
+    }
+
+    const transaction = tx.getTransactionContext()
+    const check =
+      checks.get(transaction) ??
+      runAndCheckQueue(transaction.getExecutor(), run).finally(() => checks.delete(transaction))
+    checks.set(transaction, check)
+    return check
+  }
 }
 
 async function runAndCheckQueue<Value>(provider: KyselyProvider, run: () => Promise<Value>): Promise<Value> {
