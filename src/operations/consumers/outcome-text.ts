@@ -61,6 +61,9 @@ export function describeSummary(summary: ConsumerSummary, nowMs: number, format:
   if (hasMoreFailures) {
     return 'its recent failures have been resolved; older ones were not checked'
   }
+  if (hasMoreUnhandled) {
+    return 'its recent events have been handled; older ones were not checked'
+  }
   return summary.isDeclared ? 'up to date' : 'no failures'
 }
 
@@ -120,12 +123,16 @@ export function listConsumerNotes(
   { running, unchanged, gaveUp }: ConsumerActionResult,
   format: CountFormat = String,
 ): string[] {
+  // On PostgreSQL, reopening a replayed event also waits for the handlers of other events.
+  const notReopened = 'could not be reopened while a handler was running. Try again'
   const notes: readonly (readonly [count: number, singular: string, plural: string])[] = [
-    [
-      running.length,
-      'is being handled right now. Try again when that attempt has ended',
-      'are being handled right now. Try again when those attempts have ended',
-    ],
+    action === 'reopen'
+      ? [running.length, notReopened, notReopened]
+      : [
+          running.length,
+          'is being handled right now. Try again when that attempt has ended',
+          'are being handled right now. Try again when those attempts have ended',
+        ],
     [unchanged.handled, 'has already been handled', 'have already been handled'],
     [unchanged.discarded, 'has already been discarded', 'have already been discarded'],
     [unchanged.notSkipped, 'is neither discarded nor partly handled', 'are neither discarded nor partly handled'],

@@ -4,6 +4,7 @@ import { changeConsumerEvents } from '../../../src/operations/consumers/change-e
 import { applyConsumerChange } from '../../../src/store/consumers/consumer-actions.js'
 import { startConsumerRig } from '../../support/database/consumer-rig.js'
 import { passTime } from '../../support/database/pass-time.js'
+import { waitsForLock } from '../races/sessions.js'
 
 const HOUR_MS = 3_600_000
 const SKIP = ['', 'discarded:']
@@ -11,6 +12,7 @@ const SKIP = ['', 'discarded:']
 const rig = await startConsumerRig('consumer_repairs')
 const { change, deliver, fail, outbox, readInbox, readStates, record } = rig
 const handler = await rig.openSession()
+const operator = await rig.openSession()
 
 afterEach(() => handler.query('ROLLBACK'))
 
@@ -246,6 +248,70 @@ describe('outbox reopen', () => {
     expect(await readAudit()).toEqual(code === 0 ? [{ action: 'consumer-reopen', reason: 'a test', events: 1 }] : [])
   })
 
+  describe('while a handler runs a replay with --again of a discarded event', () => {
+    /** Inserts the records as the library does. The first insert finds the skip, so it changes nothing. */
+    async function insertRecord(id: string, replayId: string): Promise<void> {
+      const row = `INTO outbox.inbox_events (consumer, event_id, replay_id) VALUES ('stock', '${id}', '${replayId}')`
+      await handler.query(rig.engine === 'mysql' ? `INSERT IGNORE ${row}` : `INSERT ${row} ON CONFLICT DO NOTHING`)
+    }
+
+    async function startReplay(place = 'is delivered'): Promise<string> {
+      const [id = ''] = place === 'has been deleted' ? [randomUUID()] : await deliver()
+      await record(id, SKIP)
+      await rig.act('replay', { ids: [id], again: true })
+      if (place === 'is delivered') {
+        await deliver('Placed', 0)
+      }
+
+      await handler.query('BEGIN')
+      await insertRecord(id, '')
+      return id
+    }
+
+    const reopen = (id: string) =>
+      applyConsumerChange(operator.executor, 'outbox', {
+        action: 'reopen',
+        filter: { consumer: 'stock', ids: [id] },
+        ids: [id],
+        actor: 'test',
+        reason: 'test',
+        request: randomUUID(),
+      })
+
+    test.each(['is delivered', 'is not settled yet', 'has been deleted'])(
+      'keeps the skip if the handler commits and the event %s',
+      async (place) => {
+        const id = await startReplay(place)
+
+        const reopening = reopen(id)
+        await waitsForLock(rig, operator)
+        await insertRecord(id, 'r1')
+        await handler.query('COMMIT')
+
+        expect([...(await reopening)]).toEqual([])
+        expect(await readInbox(id)).toEqual([...SKIP, 'r1'])
+      },
+    )
+
+    test('exits with 1 if the handler keeps running, and succeeds after its rollback', async () => {
+      const id = await startReplay()
+
+      expect(await change('reopen', '--id', id)).toMatchObject({ code: 1 })
+      expect(await readInbox(id)).toEqual(SKIP)
+
+      await handler.query('ROLLBACK')
+      expect(await change('reopen', '--id', id)).toMatchObject({ code: 0 })
+    })
+  })
+
+  test("doesn't wait for another event's handler if the event has no replay", async () => {
+    const [id = '', otherId] = await deliver('Placed', 2)
+    await record(id, SKIP)
+    await startHandling(otherId)
+
+    expect(await change('reopen', '--id', id)).toMatchObject({ code: 0 })
+  })
+
   test('deletes the failure, and prints a replay that sends the event again', async () => {
     const [id = ''] = await deliver('Both')
     await fail(id, { isLast: true })
@@ -254,7 +320,7 @@ describe('outbox reopen', () => {
     const { err } = await change('reopen', '--id', id)
 
     expect(await readStates([id])).toEqual(['unhandled'])
-    expect(err).toContain(`outbox replay --id ${id} --destination stock --reason "..."`)
+    expect(err).toContain(`outbox replay --id ${id} --destination stock --reason <reason>`)
   })
 
   test('adds --again only for a replay whose event the consumer has already handled', async () => {
@@ -265,7 +331,7 @@ describe('outbox reopen', () => {
 
     const { err } = await change('reopen', '--id', handled, skipped)
 
-    expect(err).toContain(`outbox replay --id ${handled} --destination stock --again --reason "..."`)
-    expect(err).toContain(`outbox replay --id ${skipped} --destination stock --reason "..."`)
+    expect(err).toContain(`outbox replay --id ${handled} --destination stock --again --reason <reason>`)
+    expect(err).toContain(`outbox replay --id ${skipped} --destination stock --reason <reason>`)
   })
 })

@@ -5,9 +5,18 @@ MODIFIES SQL DATA
 BEGIN
   DECLARE v_key VARCHAR(255);
   DECLARE v_is_applied BOOLEAN;
-  DECLARE v_markers INT;
+  DECLARE v_originals, v_markers INT;
 
   SET o_is_changed = FALSE;
+
+  -- Wait for a handler of a replay with --again, which has a shared lock on the original's record.
+  SELECT COUNT(*)
+  INTO v_originals
+  FROM inbox_events original FORCE INDEX (PRIMARY)
+  WHERE original.consumer = p_consumer
+    AND original.event_id = p_id
+    AND original.replay_id = ''
+  FOR UPDATE;
 
   each_record: LOOP
     SELECT MAX(IF(records.is_marked, records.replay_id, NULL)), MAX(NOT records.is_marked)
@@ -32,8 +41,12 @@ BEGIN
 
     DELETE FROM inbox_events WHERE consumer = p_consumer AND event_id = p_id AND replay_id = CONCAT('unfinished:', v_key);
     SET v_markers = ROW_COUNT();
-    DELETE FROM inbox_events WHERE consumer = p_consumer AND event_id = p_id AND replay_id = CONCAT('discarded:', v_key);
-    SET v_markers = v_markers + ROW_COUNT();
+
+    -- If a replay has applied the event, the original's skip stays as it is.
+    IF v_key <> '' OR NOT v_is_applied THEN
+      DELETE FROM inbox_events WHERE consumer = p_consumer AND event_id = p_id AND replay_id = CONCAT('discarded:', v_key);
+      SET v_markers = v_markers + ROW_COUNT();
+    END IF;
 
     -- If another call deleted the marker first, the record may now be a handler's.
     IF v_markers = 0 THEN

@@ -10,6 +10,16 @@ DECLARE
   v_is_applied boolean;
   v_markers    integer;
 BEGIN
+  -- A handler of a replay with --again runs despite the original's record, and doesn't lock it. Only
+  -- a table lock waits for that handler. It also delays other events, so take it only if the event
+  -- might have been replayed.
+  IF NOT EXISTS (SELECT FROM events WHERE id = CAST(p_id AS uuid))
+    OR EXISTS (SELECT FROM queue WHERE event_id = CAST(p_id AS uuid) AND again IS TRUE)
+    OR EXISTS (SELECT FROM receipts WHERE event_id = CAST(p_id AS uuid) AND (replay_id IS NULL) IS FALSE)
+  THEN
+    LOCK TABLE inbox_events IN SHARE ROW EXCLUSIVE MODE;
+  END IF;
+
   WITH entries AS MATERIALIZED (
     SELECT replay_id, handled_at FROM inbox_events WHERE consumer = p_consumer AND event_id = p_id
   ),
@@ -28,13 +38,15 @@ BEGIN
   INTO v_keys, v_is_applied
   FROM records;
 
+  -- If a replay has applied the event, the original's skip stays as it is.
   DELETE FROM inbox_events
   WHERE consumer = p_consumer
     AND event_id = p_id
     AND replay_id = ANY (ARRAY(
       SELECT prefix || replay_id
       FROM unnest(ARRAY['unfinished:', 'discarded:']) AS prefix, unnest(v_keys) AS replay_id
-    ));
+    ))
+    AND (replay_id <> 'discarded:' OR NOT v_is_applied);
 
   -- If another call deleted the markers first, the records may now be a handler's.
   GET DIAGNOSTICS v_markers = ROW_COUNT;
