@@ -272,6 +272,15 @@ describe("a retry's queue", () => {
     expect(code).toBe(2)
     expect(err).toMatch(message)
   })
+
+  it("is rejected with the known consumers if the consumer's name is mistyped", async () => {
+    await createBrokenConsumer()
+
+    const { code, err } = await runOnDatabase(rig.url, ['retry', '--consumer', 'stok', '--reason', 'fixed'])
+
+    expect(code).toBe(2)
+    expect(err).toContain('Did you mean "stock"? It must be one of stock')
+  })
 })
 
 describe('on a FIFO queue, a retry', () => {
@@ -312,6 +321,16 @@ describe('on a FIFO queue, a retry', () => {
         await giveUp(await publish('a'))
         await handle(await publish('a'))
         await giveUp(await publish('a'))
+      },
+    ],
+    [
+      'a later event was discarded, and then applied by a replay with --again',
+      {},
+      async ({ giveUp, discard, handle }) => {
+        await giveUp(await publish('a'))
+        const laterId = await publish('a')
+        await discard(laterId)
+        await handle(laterId, randomUUID())
       },
     ],
     [
@@ -512,6 +531,43 @@ describe('if a replay with --again gave up, a retry', () => {
     const { consumer } = await failReplay(120_000)
 
     expect((await consumer.retry()).code).toBe(0)
+  })
+
+  it.each<readonly [string, (consumer: Consumer, id: string) => Promise<unknown>]>([
+    ['the original also gave up', ({ giveUp }, id) => giveUp(id)],
+    ['the original is still failing', ({ recordFailure }, id) => recordFailure(id)],
+    ['the original might be a dead letter without a failure', ({ addDeadLetter }, id) => addDeadLetter(id)],
+    ['another replay also gave up', ({ handle, giveUp }, id) => Promise.all([handle(id), giveUp(id, randomUUID())])],
+  ])('is refused if %s, until the event is discarded', async (_title, arrange) => {
+    const consumer = await createConsumer({ isFifo: false })
+    const id = await publish(null)
+    await arrange(consumer, id)
+    await consumer.giveUp(id, randomUUID())
+
+    const { code, err } = await consumer.retry('--out-of-order')
+    expect(code).toBe(2)
+    expect(err).toMatch(new RegExp(`more than once .*: ${id}\\. First discard .* --again`))
+    await expectUnchanged(consumer)
+
+    await consumer.discard(id)
+    expect((await consumer.retry()).code).toBe(0)
+  })
+
+  it.each<readonly [string, string, (consumer: Consumer, id: string) => Promise<unknown>]>([
+    ['the original was lost', 'Placed', () => Promise.resolve()],
+    ['the original went to another queue', 'Mailed', ({ addDeadLetter }) => addDeadLetter()],
+    [
+      'the original was handled after it gave up',
+      'Placed',
+      ({ giveUp, handle, addDeadLetter }, id) => Promise.all([giveUp(id), handle(id), addDeadLetter()]),
+    ],
+  ])('proceeds if %s', async (_title, type, arrange) => {
+    const consumer = await createConsumer({ isFifo: false })
+    const id = await publish(null, type)
+    await arrange(consumer, id)
+    await consumer.giveUp(id, randomUUID())
+
+    expect(await consumer.retry()).toMatchObject({ code: 0 })
   })
 })
 

@@ -1,8 +1,10 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { isSameQueue, parseQueueAddress } from '../../destinations/sqs/queue-address.js'
+import { readKnownConsumers } from '../../store/consumers/known-consumers.js'
 import { type ConsumerSources, findLatestQueueArn } from '../../store/consumers/redrive-checks.js'
 import { readDestinations } from '../../store/meta/destinations.js'
+import { buildUnknownNameError } from '../actions/destination-name.js'
 
 /** What the outbox knows about the queue that a consumer reads from. */
 export interface ConsumerQueue extends ConsumerSources {
@@ -41,11 +43,7 @@ export async function findConsumerQueue(
   const configuredUrl = namesake?.configured === true ? namesake.target : undefined
   const address = queueArn ?? configuredUrl ?? latestFailureArn ?? namesake?.target
   if (address === undefined) {
-    throw new ConfigurationError(
-      '--queue',
-      `the queue of ${JSON.stringify(consumer)} is unknown because no SQS destination has that name and the consumer has not recorded a failure. ` +
-        "Check the consumer's name, or specify its queue's ARN with --queue",
-    )
+    throw await explainUnknownQueue(executor, schema, consumer)
   }
 
   const direct = queues.filter(({ target }) => isSameQueue(target, address))
@@ -60,6 +58,19 @@ export async function findConsumerQueue(
     directDestinations: direct.map(({ name }) => name),
     sharedDestinations: shared.map(({ name }) => name),
   }
+}
+
+async function explainUnknownQueue(executor: SqlExecutor, schema: string, consumer: string): Promise<Error> {
+  const names = (await readKnownConsumers(executor, schema)).map(({ name }) => name)
+  if (names.length > 0 && !names.includes(consumer)) {
+    const advice = ". For a consumer with another inbox, specify its queue's ARN with --queue"
+    return buildUnknownNameError('--consumer', consumer, names, `which has no inbox in schema "${schema}"`, advice)
+  }
+  return new ConfigurationError(
+    '--queue',
+    `the queue of ${JSON.stringify(consumer)} is unknown because no SQS destination has that name and the consumer has not recorded a failure. ` +
+      "Check the consumer's name, or specify its queue's ARN with --queue",
+  )
 }
 
 const isQueueArn = (text: string): boolean => text.startsWith('arn:') && parseQueueAddress(text) !== undefined

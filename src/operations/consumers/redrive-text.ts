@@ -47,6 +47,11 @@ export function describeRefusal(
         problem: `a retry would apply these events again because a replay with --again failed and a later one succeeded: ${formatExamples(refusal)}`,
         fix: `First discard the failed replays with ${discard}`,
       }
+    case 'duplicate-deliveries':
+      return {
+        problem: `a retry could apply these events more than once because a replay with --again failed, and the original or another replay is unhandled too: ${formatExamples(refusal)}`,
+        fix: `First discard the failed deliveries with ${discard}. Then replay each event that still needs to be applied with --again, and retry`,
+      }
     case 'out-of-order':
       return {
         problem: `a retry could apply events out of order because later events with these keys have reached ${name}: ${formatExamples(refusal)}`,

@@ -5,10 +5,11 @@ import { isFifo } from '../../destinations/shared/fifo.js'
 import { readKnownConsumers } from '../../store/consumers/known-consumers.js'
 import {
   countFailures,
+  findDuplicateDeliveries,
   findOvertakenFailures,
   findOvertakenUnhandled,
   findSupersededReplays,
-  type OrderSearch,
+  type RedriveSearch,
 } from '../../store/consumers/redrive-checks.js'
 import type { ConsumerQueue } from './consumer-queue.js'
 
@@ -28,6 +29,8 @@ export type RetryRefusal =
   | { readonly cause: 'other-redrive'; readonly destinationArn: string }
   /** The examples are IDs of events whose failed `--again` replay was followed by one that succeeded. */
   | ({ readonly cause: 'repeated-replay' } & Examples)
+  /** The examples are IDs of events whose failed `--again` replay isn't the only delivery that can still be applied. */
+  | ({ readonly cause: 'duplicate-deliveries' } & Examples)
   /** The examples are ordering keys. */
   | ({ readonly cause: 'out-of-order' } & Examples)
   /** The examples are IDs of failed events that have left the outbox, so their ordering keys are unknown. */
@@ -52,13 +55,19 @@ export async function findEventRefusals(
   }
 
   const refusals: RetryRefusal[] = []
-  const limit = MAX_EXAMPLES + 1
-  const replayedIds = await findSupersededReplays(executor, schema, consumer.name, limit)
+  const search = { ...queue, consumer, limit: MAX_EXAMPLES + 1 }
+  const replayedIds = await findSupersededReplays(executor, schema, consumer.name, search.limit)
   if (replayedIds.length > 0) {
     refusals.push({ cause: 'repeated-replay', ...toExamples(replayedIds) })
   }
+
+  const duplicateIds = await findDuplicateDeliveries(executor, schema, search, deadLetters)
+  if (duplicateIds.length > 0) {
+    refusals.push({ cause: 'duplicate-deliveries', ...toExamples(duplicateIds) })
+  }
+
   if (isFifo(queue.address)) {
-    refusals.push(...(await findOrderRefusals(executor, schema, { ...queue, consumer, limit }, deadLetters)))
+    refusals.push(...(await findOrderRefusals(executor, schema, search, deadLetters)))
   }
   return refusals
 }
@@ -66,7 +75,7 @@ export async function findEventRefusals(
 async function findOrderRefusals(
   executor: SqlExecutor,
   schema: string,
-  search: OrderSearch,
+  search: RedriveSearch,
   deadLetters: number,
 ): Promise<RetryRefusal[]> {
   const { name, types } = search.consumer

@@ -65,11 +65,12 @@ async function readRecordPeriods(
   schema: string,
 ): Promise<ReadonlyMap<string, Readonly<Record<'firstMs' | 'lastMs', number | null>>>> {
   const { outbox, dialect, read } = await createQuery(executor, schema)
+  // Unless ORDER BY names both of the index's columns, MySQL sorts all of a consumer's records.
   const selectRecordMs = (direction: string): string => `(
     SELECT /*+ INDEX(i inbox_events_handled_at) */ ${dialect.milliseconds('i.handled_at', 'at_ms')}
     FROM ${outbox}.inbox_events i
     WHERE i.consumer = n.consumer
-    ORDER BY i.handled_at ${direction}
+    ORDER BY i.consumer ${direction}, i.handled_at ${direction}
     LIMIT 1
   )`
   const names = `SELECT c.consumer FROM (${dialect.consumers(outbox, 'inbox_events')}) c

@@ -6,14 +6,23 @@ import type { Query } from './query.js'
 
 /** Tests whether a row of `consumer_failures` is open: its inbox record is missing, or is marked as partly handled. */
 export function buildIsOpenSql(outbox: string, failure: string): string {
-  return `COALESCE((
-    SELECT /*+ INDEX(i PRIMARY) */ MAX(CASE i.replay_id
-      WHEN ${failure}.replay_id THEN 0
-      WHEN CONCAT('${MARKER_PREFIX}', ${failure}.replay_id) THEN 1
-    END)
+  const hasRecord = buildHasEntrySql(outbox, failure, `${failure}.replay_id`)
+  const hasMarker = buildHasEntrySql(outbox, failure, `CONCAT('${MARKER_PREFIX}', ${failure}.replay_id)`)
+  return `(NOT ${hasRecord} OR ${hasMarker})`
+}
+
+/** Tests whether the inbox has an entry with a replay ID for the consumer and event of a row of `consumer_failures`. */
+export function buildHasEntrySql(outbox: string, failure: string, replayId: string): string {
+  // Without ORDER BY, PostgreSQL can choose the index on handled_at if its statistics describe an empty inbox.
+  return `((
+    SELECT /*+ INDEX(i PRIMARY) */ 1
     FROM ${outbox}.inbox_events i
-    WHERE i.consumer = ${failure}.consumer AND i.event_id = CONCAT(${failure}.event_id, '')
-  ), 1) = 1`
+    WHERE i.consumer = ${failure}.consumer
+      AND i.event_id = CONCAT(${failure}.event_id, '')
+      AND (i.replay_id = ${replayId}) IS TRUE
+    ORDER BY i.replay_id
+    LIMIT 1
+  ) IS NOT NULL)`
 }
 
 /** Tests whether the consumer has an inbox entry for the event of receipt `s`. */

@@ -29,3 +29,22 @@ export async function createQuery(executor: SqlExecutor, schema: string): Promis
     read: (sql, key = []) => readAllRows(executor, { sql, parameters, repeatable: true }, key),
   }
 }
+
+/**
+ * Returns a FROM clause with a table's rows `s` for a list of events. LIMIT forces one lookup per ID, whereas MySQL
+ * scans the table for `isListed` if its statistics describe a small one.
+ */
+export function buildListedRowsSql(
+  { outbox, dialect, bind }: Query,
+  table: 'events' | 'queue' | 'receipts' | 'consumer_failures',
+  columns: string,
+  ids: readonly string[],
+): string {
+  return `${dialect.textList(bind(JSON.stringify(ids)), 'listed')}
+    CROSS JOIN LATERAL (
+      SELECT /*+ INDEX(found PRIMARY) */ ${columns}
+      FROM ${outbox}.${table} found
+      WHERE found.${table === 'events' ? 'id' : 'event_id'} = ${dialect.eventId('listed.item')}
+      LIMIT 1000000
+    ) s`
+}

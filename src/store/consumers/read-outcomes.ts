@@ -4,7 +4,7 @@ import { boolean, integer, text, textOrNull } from '../shared/row.js'
 import type { KnownConsumer } from './known-consumers.js'
 import { buildPlainOutcome, type ConsumerFacts, type ConsumerOutcome, resolveOutcome } from './outcome.js'
 import { buildIsUnhandledSql } from './outcome-sql.js'
-import { createQuery } from './query.js'
+import { buildListedRowsSql, createQuery } from './query.js'
 
 const IDS_PER_STATEMENT = 1000
 
@@ -93,19 +93,19 @@ async function readFacts(
   names: readonly string[],
   ids: readonly string[],
 ): Promise<readonly SqlRow[]> {
-  const { outbox, dialect, bind, read } = await createQuery(executor, schema)
-  const idList = bind(JSON.stringify(ids))
+  const query = await createQuery(executor, schema)
+  const { outbox, dialect, bind, read } = query
+  const failureColumns = 'event_id, consumer, replay_id, attempts, first_at, last_at, gave_up, error_code, location'
 
   // LIMIT forces one lookup per consumer and event, whereas a join could scan the whole inbox.
   const sql = `SELECT
-      CONCAT(f.event_id, '') AS id, f.consumer, f.replay_id, ${dialect.toMicroseconds('f.last_at')} AS at_us,
-      f.attempts, f.gave_up, f.error_code, f.location, ${dialect.milliseconds('f.first_at', 'first_ms')}
-    FROM ${outbox}.consumer_failures f
-    WHERE ${dialect.isListed('f.event_id', idList)}
+      CONCAT(s.event_id, '') AS id, s.consumer, s.replay_id, ${dialect.toMicroseconds('s.last_at')} AS at_us,
+      s.attempts, s.gave_up, s.error_code, s.location, ${dialect.milliseconds('s.first_at', 'first_ms')}
+    FROM ${buildListedRowsSql(query, 'consumer_failures', failureColumns, ids)}
     UNION ALL
     SELECT e.item, c.item, i.replay_id, ${dialect.toMicroseconds('i.handled_at')}, NULL, NULL, NULL, NULL, NULL
     FROM ${dialect.textList(bind(JSON.stringify(names)), 'c')}
-    CROSS JOIN ${dialect.textList(idList, 'e')}
+    CROSS JOIN ${dialect.textList(bind(JSON.stringify(ids)), 'e')}
     CROSS JOIN LATERAL (
       SELECT /*+ INDEX(r PRIMARY) */ r.replay_id, r.handled_at
       FROM ${outbox}.inbox_events r
@@ -122,12 +122,12 @@ async function readDestinations(
   schema: string,
   ids: readonly string[],
 ): Promise<readonly SqlRow[]> {
-  const { outbox, dialect, bind, read } = await createQuery(executor, schema)
-  const isListed = dialect.isListed('s.event_id', bind(JSON.stringify(ids)))
-  const selectFrom = (table: string): string =>
-    `SELECT CONCAT(s.event_id, '') AS id, s.destination, s.event_type FROM ${outbox}.${table} s WHERE ${isListed}`
+  const query = await createQuery(executor, schema)
+  const selectFrom = (table: 'receipts' | 'queue'): string =>
+    `SELECT CONCAT(s.event_id, '') AS id, s.destination, s.event_type
+    FROM ${buildListedRowsSql(query, table, 'event_id, destination, event_type', ids)}`
 
-  return read(`${selectFrom('receipts')} UNION ${selectFrom('queue')} ORDER BY 1, 2`, ['id', 'destination'])
+  return query.read(`${selectFrom('receipts')} UNION ${selectFrom('queue')} ORDER BY 1, 2`, ['id', 'destination'])
 }
 
 async function findUnhandled(
@@ -137,9 +137,8 @@ async function findUnhandled(
   ids: readonly string[],
 ): Promise<ReadonlySet<string>> {
   const query = await createQuery(executor, schema)
-  const { outbox, dialect, bind, read } = query
-  const rows = await read(`SELECT DISTINCT CONCAT(s.event_id, '') AS id
-    FROM ${outbox}.receipts s
-    WHERE ${dialect.isListed('s.event_id', bind(JSON.stringify(ids)))} AND ${buildIsUnhandledSql(query, consumer)}`)
+  const rows = await query.read(`SELECT DISTINCT CONCAT(s.event_id, '') AS id
+    FROM ${buildListedRowsSql(query, 'receipts', 'event_id, destination, at, outcome, replay_id, event_type', ids)}
+    WHERE ${buildIsUnhandledSql(query, consumer)}`)
   return new Set(rows.map((row) => text(row, 'id')))
 }

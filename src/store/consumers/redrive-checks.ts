@@ -4,11 +4,15 @@ import type { SqlExecutor } from '../../core/ports/index.js'
 import { SKIP_PREFIX } from '../shared/inbox-port.js'
 import { bigint, integer, single, text } from '../shared/row.js'
 import type { KnownConsumer } from './known-consumers.js'
-import { buildIsOpenSql } from './outcome-sql.js'
-import { createQuery, type Query } from './query.js'
+import { buildHasEntrySql, buildIsOpenSql } from './outcome-sql.js'
+import { buildListedRowsSql, createQuery, type Query } from './query.js'
 import { searchConsumerEvents } from './search.js'
 
 const KEYS_PER_STATEMENT = 500
+/** The columns of an event that determine its position among the events with its key. */
+const POSITION_COLUMNS = 'id, ordering_key, available_at'
+/** Markers contain a colon, and replay IDs don't. */
+const ANY_MARKER = '%:%'
 
 /** The destinations whose events can reach a consumer's queue. */
 export interface ConsumerSources {
@@ -18,7 +22,7 @@ export interface ConsumerSources {
   readonly sharedDestinations: readonly string[]
 }
 
-export interface OrderSearch extends ConsumerSources {
+export interface RedriveSearch extends ConsumerSources {
   readonly consumer: KnownConsumer
   /** The maximum length of each list. */
   readonly limit: number
@@ -72,7 +76,6 @@ export async function findSupersededReplays(
   limit: number,
 ): Promise<string[]> {
   const { outbox, bind, read } = await createQuery(executor, schema)
-  // Markers contain a colon, and replay IDs don't.
   const hasLaterReplay = `(
     SELECT /*+ INDEX(later PRIMARY) */ 1
     FROM ${outbox}.inbox_events later
@@ -80,7 +83,7 @@ export async function findSupersededReplays(
       AND later.event_id = CONCAT(f.event_id, '')
       AND (
         later.replay_id NOT IN ('', f.replay_id)
-        AND later.replay_id NOT LIKE ${bind('%:%')}
+        AND later.replay_id NOT LIKE ${bind(ANY_MARKER)}
         AND later.handled_at > f.first_at
         AND ${buildIsAppliedSql(outbox, 'later')}
       ) IS TRUE
@@ -96,11 +99,51 @@ export async function findSupersededReplays(
   return rows.map((row) => text(row, 'id'))
 }
 
+/**
+ * Returns the events whose `--again` replay failed while another delivery can still be applied too. That's the original
+ * or another replay, and each has its own inbox record.
+ *
+ * @param deadLetters If there are more than the failures that gave up, an original can be one without having a failure.
+ */
+export async function findDuplicateDeliveries(
+  executor: SqlExecutor,
+  schema: string,
+  search: RedriveSearch,
+  deadLetters: number,
+): Promise<string[]> {
+  const query = await createQuery(executor, schema)
+  const { outbox, bind, read } = query
+  const consumer = bind(search.consumer.name)
+  // Unlike an open failure, this excludes a partly handled delivery, whose handler doesn't run again.
+  const buildCanRunSql = (replayId: string): string => `NOT ${buildHasEntrySql(outbox, 'f', replayId)}`
+
+  const hasOtherFailure = `(
+    SELECT /*+ INDEX(other PRIMARY) */ COUNT(*)
+    FROM ${outbox}.consumer_failures other
+    WHERE other.event_id = f.event_id
+      AND (other.consumer = f.consumer AND other.replay_id <> f.replay_id AND ${buildCanRunSql('other.replay_id')}) IS TRUE
+  ) > 0`
+  const hasUnknownDeadLetters = `(
+    SELECT COUNT(*)
+    FROM ${outbox}.consumer_failures dead
+    WHERE dead.consumer = ${consumer} AND dead.gave_up AND ${buildIsOpenSql(outbox, 'dead')}
+  ) < ${deadLetters}`
+  const isOriginalDelivered = buildIsDeliveredSql(query, search, 'f.event_id', 'd.replay_id IS NULL')
+
+  const rows = await read(`SELECT DISTINCT CONCAT(f.event_id, '') AS id
+    FROM ${outbox}.consumer_failures f
+    WHERE f.consumer = ${consumer} AND f.replay_id <> '' AND ${buildCanRunSql('f.replay_id')}
+      AND (${hasOtherFailure} OR ${buildCanRunSql("''")} AND ${isOriginalDelivered} AND ${hasUnknownDeadLetters})
+    ORDER BY 1
+    LIMIT ${search.limit}`)
+  return rows.map((row) => text(row, 'id'))
+}
+
 /** Finds the open failures that a redrive would put behind a later event, which is either handled or in the queue. */
 export function findOvertakenFailures(
   executor: SqlExecutor,
   schema: string,
-  search: OrderSearch,
+  search: RedriveSearch,
 ): Promise<OvertakenEvents> {
   return findOvertaken(executor, schema, search, 'open', (query) => {
     // A later event that gave up is in the dead-letter queue too, behind the earlier one.
@@ -108,7 +151,8 @@ export function findOvertakenFailures(
       FROM ${query.outbox}.consumer_failures f
       WHERE f.event_id = later.id
         AND (f.consumer = ${query.bind(search.consumer.name)} AND f.gave_up AND ${buildIsOpenSql(query.outbox, 'f')}) IS TRUE`
-    return `(${deadLetters}) = 0 AND COALESCE(${selectIsApplied(query, search)}, ${buildIsDeliveredSql(query, search)})`
+    const isDelivered = buildIsDeliveredSql(query, search, 'later.id')
+    return `(${deadLetters}) = 0 AND COALESCE(${selectIsApplied(query, search)}, ${isDelivered})`
   })
 }
 
@@ -119,7 +163,7 @@ export function findOvertakenFailures(
 export function findOvertakenUnhandled(
   executor: SqlExecutor,
   schema: string,
-  search: OrderSearch,
+  search: RedriveSearch,
 ): Promise<OvertakenEvents> {
   return findOvertaken(executor, schema, search, 'unhandled', (query) => selectIsApplied(query, search))
 }
@@ -128,7 +172,7 @@ export function findOvertakenUnhandled(
 async function findOvertaken(
   executor: SqlExecutor,
   schema: string,
-  { consumer, limit }: OrderSearch,
+  { consumer, limit }: RedriveSearch,
   state: 'open' | 'unhandled',
   buildIsAheadSql: (query: Query) => string,
 ): Promise<OvertakenEvents> {
@@ -137,21 +181,20 @@ async function findOvertaken(
   const keys: string[] = []
   for (let start = 0; start < firstIds.length && keys.length < limit; start += KEYS_PER_STATEMENT) {
     const query = await createQuery(executor, schema)
-    const { outbox, dialect, bind, read } = query
-    const ids = JSON.stringify(firstIds.slice(start, start + KEYS_PER_STATEMENT))
+    const { outbox, read } = query
+    const ids = firstIds.slice(start, start + KEYS_PER_STATEMENT)
 
     // created_at doesn't follow commit order, so it can't bound the search, but the newest event usually ends it.
-    const rows = await read(`SELECT e.ordering_key
-      FROM ${outbox}.events e
-      WHERE ${dialect.isListed('e.id', bind(ids))}
-        AND (
-          SELECT /*+ INDEX(later events_key) */ 1
-          FROM ${outbox}.events later
-          WHERE later.ordering_key = e.ordering_key
-            AND CASE WHEN ${selectPosition(outbox, 'later')} > ${selectPosition(outbox, 'e')} THEN ${buildIsAheadSql(query)} END
-          ORDER BY later.created_at DESC
-          LIMIT 1
-        ) IS NOT NULL
+    const rows = await read(`SELECT s.ordering_key
+      FROM ${buildListedRowsSql(query, 'events', POSITION_COLUMNS, ids)}
+      WHERE (
+        SELECT /*+ INDEX(later events_key) */ 1
+        FROM ${outbox}.events later
+        WHERE later.ordering_key = s.ordering_key
+          AND CASE WHEN ${selectPosition(outbox, 'later')} > ${selectPosition(outbox, 's')} THEN ${buildIsAheadSql(query)} END
+        ORDER BY later.ordering_key DESC, later.created_at DESC
+        LIMIT 1
+      ) IS NOT NULL
       LIMIT ${limit}`)
     keys.push(...rows.map((row) => text(row, 'ordering_key')))
   }
@@ -173,10 +216,10 @@ async function findFirstEvents(
   const filter = { consumer: consumer.name, state }
   for await (const matches of searchConsumerEvents(executor, schema, { consumer, filter, order: 'oldest' })) {
     const ids = matches.map(({ id }) => id)
-    const { outbox, dialect, bind, read } = await createQuery(executor, schema)
-    const rows = await read(`SELECT CONCAT(e.id, '') AS id, e.ordering_key, ${selectPosition(outbox, 'e')} AS seq
-      FROM ${outbox}.events e
-      WHERE ${dialect.isListed('e.id', bind(JSON.stringify(ids)))}`)
+    const query = await createQuery(executor, schema)
+    const { outbox, read } = query
+    const rows = await read(`SELECT CONCAT(s.id, '') AS id, s.ordering_key, ${selectPosition(outbox, 's')} AS seq
+      FROM ${buildListedRowsSql(query, 'events', POSITION_COLUMNS, ids)}`)
 
     gaveUpEvents += matches.filter(({ outcome }) => outcome?.state === 'gave-up').length
     expiredIds.push(...new Set(ids).difference(new Set(rows.map((row) => text(row, 'id')))))
@@ -205,29 +248,47 @@ function selectPosition(outbox: string, event: string): string {
   )`
 }
 
-/** Tests whether the event `later` was delivered to a destination that passes it to the consumer's queue. */
-function buildIsDeliveredSql({ outbox, bind }: Query, { consumer, ...sources }: OrderSearch): string {
+/**
+ * Tests whether an event was delivered to a destination that passes it to the consumer's queue.
+ *
+ * @param condition Restricts the event's receipts `d`.
+ */
+function buildIsDeliveredSql(
+  { outbox, bind }: Query,
+  { consumer, ...sources }: RedriveSearch,
+  eventId: string,
+  condition = 'TRUE',
+): string {
   const isOneOf = (column: string, values: readonly string[]): string =>
     values.length === 0 ? 'FALSE' : `${column} IN (${values.map(bind).join(', ')})`
 
   const eventTypes = consumer.types.map(({ eventType }) => eventType)
-  const isSubscribed = eventTypes.length === 0 ? 'TRUE' : isOneOf('later.event_type', eventTypes)
+  const isSubscribed = eventTypes.length === 0 ? 'TRUE' : isOneOf('d.event_type', eventTypes)
   const isDirect = isOneOf('d.destination', sources.directDestinations)
   const isShared = isOneOf('d.destination', sources.sharedDestinations)
   return `(
     SELECT /*+ INDEX(d PRIMARY) */ COUNT(*)
     FROM ${outbox}.receipts d
-    WHERE d.event_id = later.id AND (d.outcome = 'delivered' AND (${isDirect} OR ${isShared} AND ${isSubscribed})) IS TRUE
+    WHERE d.event_id = ${eventId}
+      AND (d.outcome = 'delivered' AND ${condition} AND (${isDirect} OR ${isShared} AND ${isSubscribed})) IS TRUE
   ) > 0`
 }
 
 /** Selects true if the consumer has applied the event `later`, false if it skips it, and otherwise null. */
-function selectIsApplied({ outbox, bind }: Query, { consumer }: OrderSearch): string {
-  return `(
-    SELECT /*+ INDEX(own PRIMARY) */ ${buildIsAppliedSql(outbox, 'own')}
+function selectIsApplied({ outbox, bind }: Query, { consumer }: RedriveSearch): string {
+  const buildHasRecordSql = (condition: string): string => `(
+    SELECT /*+ INDEX(own PRIMARY) */ 1
     FROM ${outbox}.inbox_events own
-    WHERE own.consumer = (SELECT ${bind(consumer.name)}) AND own.event_id = CONCAT(later.id, '') AND own.replay_id = ''
-  )`
+    WHERE own.consumer = (SELECT ${bind(consumer.name)})
+      AND own.event_id = CONCAT(later.id, '')
+      AND (own.replay_id NOT LIKE ${bind(ANY_MARKER)} AND ${condition}) IS TRUE
+    ORDER BY own.replay_id
+    LIMIT 1
+  ) IS NOT NULL`
+
+  // Examine every record because a replay with --again can apply an event whose original is skipped.
+  const isApplied = buildHasRecordSql(buildIsAppliedSql(outbox, 'own'))
+  return `CASE WHEN ${isApplied} THEN TRUE WHEN ${buildHasRecordSql('TRUE')} THEN FALSE END`
 }
 
 /** Tests whether an inbox record came from a handler instead of a discard. */
@@ -237,6 +298,8 @@ function buildIsAppliedSql(outbox: string, record: string): string {
     FROM ${outbox}.inbox_events marker
     WHERE marker.consumer = ${record}.consumer
       AND marker.event_id = ${record}.event_id
-      AND marker.replay_id = CONCAT('${SKIP_PREFIX}', ${record}.replay_id)
+      AND (marker.replay_id = CONCAT('${SKIP_PREFIX}', ${record}.replay_id)) IS TRUE
+    ORDER BY marker.replay_id
+    LIMIT 1
   ), TRUE)`
 }

@@ -77,7 +77,9 @@ export class ConsumerOperator {
     const preview = await previewRetry(context, { consumer, queueArn })
 
     // Follow the refusal's advice. The rig then retries again.
-    const ids = preview.refusals.flatMap((refusal) => (refusal.cause === 'repeated-replay' ? refusal.examples : []))
+    const ids = preview.refusals.flatMap((refusal) =>
+      refusal.cause === 'repeated-replay' || refusal.cause === 'duplicate-deliveries' ? refusal.examples : [],
+    )
     if (ids.length > 0) {
       await this.#change('discard', consumer, ids)
       return
