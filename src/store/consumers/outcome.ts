@@ -3,7 +3,7 @@ import type { ConsumerStateName } from '../shared/engine-port.js'
 import { MARKER_PREFIX, SKIP_PREFIX } from '../shared/inbox-port.js'
 
 /** The code of an event whose handler committed part of its work and then failed. */
-const PARTLY_HANDLED = 'PartlyHandled'
+export const PARTLY_HANDLED = 'PartlyHandled'
 /** These failures say nothing about the event itself, so only an operator who names it can discard it. */
 export const CODES_REQUIRING_ID: readonly string[] = ['NotTried', 'RecordLocked', PARTLY_HANDLED]
 

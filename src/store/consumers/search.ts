@@ -8,6 +8,7 @@ import { buildFilterConditions } from '../shared/search.js'
 import type { KnownConsumer } from './known-consumers.js'
 import { type ConsumerOutcome, hasOpenFailure } from './outcome.js'
 import { buildHasFailedSql, buildIsOpenSql, buildIsRecordedSql, buildIsUnhandledSql } from './outcome-sql.js'
+import { findMarkedEvents } from './partly-handled.js'
 import { createQuery, type Query } from './query.js'
 import { type EventOutcomes, readOutcomes } from './read-outcomes.js'
 import { buildFailureRange, readTimePages, type TimeRange } from './time-pages.js'
@@ -15,6 +16,8 @@ import { buildFailureRange, readTimePages, type TimeRange } from './time-pages.j
 const PAGE_ROWS = 5000
 /** An action changes one batch per transaction, so an audit entry has no more events than this. */
 const EVENTS_PER_BATCH = 500
+/** A partly handled event without a failure is found only among this many of the newest inbox entries. */
+const MAX_INBOX_ENTRIES = 10_000
 
 /** Selects events at one consumer. `fromMs` and `untilMs` apply to the time of a delivery. */
 export interface ConsumerFilter extends Omit<EventFilter, 'destination' | 'status' | 'unacknowledged'> {
@@ -138,7 +141,13 @@ async function* findPaged(
   search: ConsumerSearch,
 ): AsyncGenerator<readonly string[]> {
   const { id, range, buildCondition } = chooseSource(search)
-  const { order } = search
+  const { consumer, order } = search
+
+  // A partly handled event is failing even if no failure was recorded.
+  if (range.table === 'consumer_failures') {
+    const markedIds = [...(await findMarkedEvents(executor, schema, consumer.name, MAX_INBOX_ENTRIES)).keys()]
+    yield* findNamed(executor, schema, search, order === 'oldest' ? markedIds : markedIds.toReversed())
+  }
 
   for await (const { select } of readTimePages(executor, schema, range, { order, pageRows: PAGE_ROWS })) {
     const query = await createQuery(executor, schema)

@@ -4,14 +4,18 @@ import type { Clock } from '../../platform/clock.js'
 import { type Deadline, deadlineAfter } from '../../platform/deadline.js'
 import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { type KnownConsumer, readKnownConsumers } from './known-consumers.js'
+import { PARTLY_HANDLED } from './outcome.js'
 import { buildIsOpenSql, buildIsUnhandledSql } from './outcome-sql.js'
+import { findMarkedEvents } from './partly-handled.js'
 import { createQuery } from './query.js'
+import { readOutcomes } from './read-outcomes.js'
 import { buildFailureRange, readTimePages } from './time-pages.js'
 
-/** Counting stops after this many open failures, and only this many of the newest deliveries are examined. */
+/** Counting stops after this many open failures. It examines this many of the newest deliveries and inbox entries. */
 const MAX_COUNTED = 10_000
-/** After this time, each consumer gets only the page with its newest failures. */
 const COUNTING_MS = 700
+/** The number of rows of each kind to examine for a consumer whose turn comes after `COUNTING_MS`. */
+const MIN_COUNTED = 500
 
 /** A consumer's open failures that have the same error code and location. */
 export interface FailureGroup {
@@ -39,7 +43,7 @@ export interface ConsumerSummary {
   readonly unhandled: number
   /** When the oldest of the counted unhandled events was delivered. */
   readonly unhandledSinceMs: number | null
-  /** True if there are unhandled events, and older deliveries weren't examined. */
+  /** True if older deliveries weren't examined, and either there are unhandled events or the time ran out. */
   readonly hasMoreUnhandled: boolean
   /** When the oldest of the examined events was delivered. */
   readonly examinedSinceMs: number | null
@@ -57,9 +61,10 @@ export async function readConsumerSummaries(
 
   const summaries: ConsumerSummary[] = []
   for (const consumer of consumers) {
+    const maxRows = deadline.remainingMs() > 0 ? MAX_COUNTED : MIN_COUNTED
     const [failures, unhandled] = await Promise.all([
-      countFailures(executor, schema, consumer, deadline),
-      countUnhandled(executor, schema, consumer),
+      countFailures(executor, schema, consumer, maxRows, deadline),
+      countUnhandled(executor, schema, consumer, maxRows),
     ])
     const { name, types, lastRecordMs } = consumer
     summaries.push({ name, isDeclared: types.length > 0, ...failures, ...unhandled, lastRecordMs })
@@ -71,12 +76,13 @@ async function countFailures(
   executor: SqlExecutor,
   schema: string,
   consumer: KnownConsumer,
+  pageRows: number,
   deadline: Deadline,
 ): Promise<Pick<ConsumerSummary, 'failing' | 'gaveUp' | 'groups' | 'hasMoreFailures'>> {
   const range = buildFailureRange(consumer.name)
-  const pages = readTimePages(executor, schema, range, { order: 'newest', pageRows: MAX_COUNTED })
+  const pages = readTimePages(executor, schema, range, { order: 'newest', pageRows })
 
-  const rows: SqlRow[] = []
+  const rows = await readPartlyHandledRows(executor, schema, consumer, pageRows)
   let hasMoreFailures = false
   for await (const { select, isLast } of pages) {
     const query = await createQuery(executor, schema)
@@ -106,6 +112,31 @@ async function countFailures(
   }
 }
 
+/** Returns a row like those of the failures for each partly handled event that has no open failure. */
+async function readPartlyHandledRows(
+  executor: SqlExecutor,
+  schema: string,
+  consumer: KnownConsumer,
+  maxEntries: number,
+): Promise<SqlRow[]> {
+  const markedAtMs = await findMarkedEvents(executor, schema, consumer.name, maxEntries)
+  const results = await readOutcomes(executor, schema, [consumer], [...markedAtMs.keys()])
+
+  return [...markedAtMs].flatMap(([id, atMs]) => {
+    const [outcome] = results.get(id)?.outcomes ?? []
+    const row = {
+      id,
+      error_code: PARTLY_HANDLED,
+      location: null,
+      failing: 1,
+      gave_up: 0,
+      since_ms: atMs,
+      last_ms: atMs,
+    }
+    return outcome?.isPartlyHandled === true && outcome.attempts === null ? [row] : []
+  })
+}
+
 const sumColumn = (rows: readonly SqlRow[], column: string): number =>
   rows.reduce((sum, row) => sum + integer(row, column), 0)
 
@@ -129,6 +160,7 @@ async function countUnhandled(
   executor: SqlExecutor,
   schema: string,
   consumer: KnownConsumer,
+  maxRows: number,
 ): Promise<Pick<ConsumerSummary, 'unhandled' | 'unhandledSinceMs' | 'hasMoreUnhandled' | 'examinedSinceMs'>> {
   if (consumer.types.length === 0) {
     return { unhandled: 0, unhandledSinceMs: null, hasMoreUnhandled: false, examinedSinceMs: null }
@@ -152,8 +184,8 @@ async function countUnhandled(
       ${dialect.milliseconds('MIN(CASE WHEN t.unhandled_id IS NOT NULL THEN t.at END)', 'since_ms')}
     FROM (
       SELECT s.at, CASE WHEN ${buildIsUnhandledSql(query, consumer)} THEN s.event_id END AS unhandled_id
-      FROM ${dialect.firstRows(newestReceipts, MAX_COUNTED)} s
-      LIMIT ${MAX_COUNTED}
+      FROM ${dialect.firstRows(newestReceipts, maxRows)} s
+      LIMIT ${maxRows}
     ) t`)
 
   const row = single(rows)
@@ -161,7 +193,7 @@ async function countUnhandled(
   return {
     unhandled,
     unhandledSinceMs: integerOrNull(row, 'since_ms'),
-    hasMoreUnhandled: unhandled > 0 && integer(row, 'examined') === MAX_COUNTED,
+    hasMoreUnhandled: (unhandled > 0 || maxRows < MAX_COUNTED) && integer(row, 'examined') === maxRows,
     examinedSinceMs: integerOrNull(row, 'examined_ms'),
   }
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { describeSummary } from '../../../src/operations/consumers/outcome-text.js'
 import { systemClock } from '../../../src/platform/system-clock.js'
 import { readConsumerSummaries } from '../../../src/store/consumers/summaries.js'
 import { readTimePages } from '../../../src/store/consumers/time-pages.js'
@@ -24,6 +25,9 @@ describe("an event's state at a consumer", () => {
     { state: 'failing', inbox: [], failures: [{}] },
     { state: 'failing', inbox: [''], failures: [{ replayId: 'r1' }] },
     { state: 'failing', inbox: ['', 'unfinished:'], failures: [{}] },
+    { state: 'failing', inbox: ['', 'unfinished:'], failures: [] },
+    { state: 'failing', inbox: ['', 'r1', 'unfinished:r1'], failures: [{}] },
+    { state: 'gave-up', inbox: ['', 'unfinished:'], failures: [{ isLast: true }] },
     { state: 'gave-up', inbox: [], failures: [{ isLast: true }] },
   ])(
     'is $state everywhere with the inbox rows $inbox and the failures $failures',
@@ -58,8 +62,10 @@ describe("an event's state at a consumer", () => {
   test('is failing if only a marker says that it was partly handled', async () => {
     const [id] = await deliver()
     await record(id, ['', 'unfinished:'])
+    await record('not an outbox event', ['', 'unfinished:'])
 
-    expect(await list()).toMatchObject([{ consumers: [{ state: 'failing', errorCode: 'PartlyHandled' }] }])
+    expect(await list('--consumer', 'stock', '--error', 'PartlyHandled')).toMatchObject([{ id }])
+    expect((await outbox('status')).out).toMatch(new RegExp(`1 {2}PartlyHandled .* such as ${id}`))
   })
 
   test('is handled if a handler recorded it after pruning left only the marker of a skip', async () => {
@@ -134,7 +140,7 @@ describe('outbox status', () => {
         `  1  RangeError, last seen 14 minutes ago, such as ${ids[2]}`,
       ].join('\n'),
     )
-    expect(out).toContain('outbox retry --consumer stock --reason "..."')
+    expect(out).toContain('outbox retry --consumer stock --reason <reason>')
   })
 
   test.each([
@@ -157,6 +163,22 @@ describe('outbox status', () => {
       expect(section).toEqual(advice === null ? '' : expect.stringContaining(advice))
     },
   )
+
+  test('examines fewer deliveries once its time is up, and says so', async () => {
+    await deliver('Placed', 1)
+    await passTime(rig, MINUTE_MS)
+    await deliver('Placed', 500)
+    await rig.query(`INSERT INTO outbox.inbox_events (consumer, event_id)
+      SELECT 'stock', CONCAT(event_id, '') FROM outbox.receipts ORDER BY at DESC LIMIT 500`)
+    let nowMs = 0
+    const slowClock = { ...systemClock, nowMs: () => (nowMs += 1000) }
+
+    const summary = (await readConsumerSummaries(rig.executor, 'outbox', slowClock)).at(-1)!
+
+    expect(summary).toMatchObject({ name: 'stock', unhandled: 0, hasMoreUnhandled: true })
+    expect(describeSummary(summary, Date.now())).toContain('older ones were not checked')
+    expect(await readSummary()).toMatchObject({ unhandled: 1, hasMoreUnhandled: false })
+  })
 
   test("shows an undeclared consumer's failures", async () => {
     const [id] = await deliver('Other')
