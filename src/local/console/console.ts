@@ -1,5 +1,6 @@
 import type { ConsoleContext } from '../../console/handlers.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
+import { superuser } from '../mysql/server.js'
 import { LOCAL_CLIENT, toDatabaseOptions } from '../shared/database-options.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 import type { LocalStackDescription } from '../setup/contract.js'
@@ -39,11 +40,9 @@ async function loadConsole(
   const { serveConsole } = await import('../../console/router.js')
   const { openDatabase } = await import('../../db/open-database.js')
 
-  const { database: databaseName, schema, resourceArn, secretArn } = stack
-  // Prefer the URL because every local stack has the same ARNs. On MySQL, it would need a password.
-  const { password, withoutPassword } = parseDatabaseUrl(stack.databaseUrl)
-  const connection =
-    password() === undefined ? { url: withoutPassword } : { resourceArn, secretArn, database: databaseName }
+  const { database: databaseName, schema } = stack
+  // The page's commands use the URL because the ARNs mean nothing without the stack's endpoint.
+  const connection = { url: toPrintableUrl(stack.databaseUrl) }
   const database = openDatabase(toDatabaseOptions(stack))
 
   // Use the same identity that the local STS reports for CLI commands.
@@ -58,4 +57,10 @@ async function loadConsole(
         : Promise.resolve({ status: 308, headers: { location: consolePath }, body: '' }),
     stop: () => database.close(),
   }
+}
+
+/** Keeps the fixed password of the stack's own MySQL server so that commands work, and removes any other. */
+export function toPrintableUrl(databaseUrl: string): string {
+  const { password, withoutPassword } = parseDatabaseUrl(databaseUrl)
+  return password() === superuser.password ? databaseUrl : withoutPassword
 }

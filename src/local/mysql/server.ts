@@ -18,7 +18,7 @@ export interface LocalMysql extends StartedServer, LocalDatabaseServer {
  * MySQL has no equivalent of PostgreSQL's trust authentication, so use a fixed password. It doesn't need to be secret
  * because anyone who can reach the port can also reach the local Data API.
  */
-const superuser = { user: 'root', password: 'any' }
+export const superuser = { user: 'root', password: 'any' }
 
 /**
  * Starts the `mysqld` on the PATH for local development, using utf8mb4, UTC and no binary log. The superuser is `root`
