@@ -6,7 +6,7 @@ import {
   type ConsumerAction,
   type ConsumerActionResult,
 } from '../../operations/consumers/change-events.js'
-import { formatFlag } from '../../operations/format/command-line.js'
+import { formatFlag, MISSING_REASON } from '../../operations/format/command-line.js'
 import { describeConsumerResult, findConsumerRisk, listConsumerNotes } from '../../operations/consumers/outcome-text.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import { printable } from '../../platform/escape.js'
@@ -140,6 +140,6 @@ function listReplayCommands(consumer: string, { sample, requiresAgain, destinati
 
   const idsByFlag = Map.groupBy(sample, (id) => (requiresAgain.includes(id) ? ' --again' : ''))
   return [...idsByFlag].map(
-    ([flag, ids]) => `outbox replay ${formatFlag('--id', ids)} ${destination}${flag} --reason "..."`,
+    ([flag, ids]) => `outbox replay ${formatFlag('--id', ids)} ${destination}${flag} ${MISSING_REASON}`,
   )
 }

@@ -1,7 +1,7 @@
 // Formats the consumers' section of `outbox status`.
 import { appendSchemaFlag } from '../../config/problem.js'
 import { judgeConsumer } from '../../operations/consumers/condition.js'
-import { consumerCommandLine, formatFlag } from '../../operations/format/command-line.js'
+import { consumerCommandLine, formatFlag, MISSING_REASON } from '../../operations/format/command-line.js'
 import {
   conditionAdvice,
   describeError,
@@ -78,6 +78,6 @@ function listSteps(summary: ConsumerSummary, { nowMs, schema }: Layout): string[
     )
   }
   // Don't fill in an ID. Most failures need a fix, and a pasted discard would drop an arbitrary event.
-  const discard = `outbox discard ${formatFlag('--consumer', name)} --id <id> --reason "..."`
+  const discard = `outbox discard ${formatFlag('--consumer', name)} --id <id> ${MISSING_REASON}`
   return [...steps, `If an event can never succeed: ${format(discard)}`]
 }
