@@ -1,6 +1,7 @@
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import { recordFailure } from '../../support/database/consumer-failures.js'
+import { isMysql } from '../../support/database/engine.js'
 import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('record_failure')
@@ -155,5 +156,28 @@ describe('record_failure', () => {
     await rig.write('Other')
 
     expect(await rig.query('SELECT 1 FROM outbox.events')).toHaveLength(2)
+  })
+
+  test.each([
+    ['table', isMysql ? 'LOCK TABLES outbox.consumer_failures READ' : 'LOCK outbox.consumer_failures IN SHARE MODE'],
+    ['row', 'SELECT 1 FROM outbox.consumer_failures FOR UPDATE'],
+  ])("gives up on a locked %s, and keeps the session's timeouts", async (_, lockSql) => {
+    const timeoutsSql = isMysql ? 'SELECT @@lock_wait_timeout, @@innodb_lock_wait_timeout' : 'SHOW lock_timeout'
+    const holder = await rig.openSession()
+    await session.query(
+      isMysql ? 'SET lock_wait_timeout = 600, innodb_lock_wait_timeout = 700' : 'SET lock_timeout = 0',
+    )
+    const timeouts = await session.query(timeoutsSql)
+    await recordFailure(session, eventId)
+    await holder.query('BEGIN')
+    await holder.query(lockSql)
+    onTestFinished(async () => {
+      await holder.query('ROLLBACK')
+      await holder.query(isMysql ? 'UNLOCK TABLES' : 'SELECT 1')
+    })
+
+    await expect(recordFailure(session, eventId)).rejects.toThrow(/lock (wait )?timeout/i)
+
+    expect(await session.query(timeoutsSql)).toEqual(timeouts)
   })
 })

@@ -18,6 +18,8 @@ BEGIN
   DECLARE v_attempt, v_vagueness INT;
   DECLARE v_is_last, v_has_event BOOLEAN;
   DECLARE v_owns_transaction BOOLEAN DEFAULT TRUE;
+  DECLARE v_table_wait_seconds BIGINT DEFAULT @@session.lock_wait_timeout;
+  DECLARE v_row_wait_seconds BIGINT DEFAULT @@session.innodb_lock_wait_timeout;
   DECLARE transaction_in_progress CONDITION FOR 1568;
 
   -- The definer might be allowed to write to a read-only server, which would break replication.
@@ -71,11 +73,15 @@ BEGIN
     BEGIN
       DECLARE EXIT HANDLER FOR SQLEXCEPTION
       BEGIN
+        SET SESSION lock_wait_timeout = v_table_wait_seconds, SESSION innodb_lock_wait_timeout = v_row_wait_seconds;
         IF v_owns_transaction THEN
           ROLLBACK;
         END IF;
         RESIGNAL;
       END;
+
+      -- The consumer might need this connection for its next message.
+      SET SESSION lock_wait_timeout = 1, SESSION innodb_lock_wait_timeout = 1;
 
       -- Store the message only while holding the event, so that a late attempt can't restore text
       -- that an erasure or the cleanup has removed. Look before locking. In a caller's REPEATABLE
@@ -114,6 +120,7 @@ BEGIN
       IF v_owns_transaction THEN
         COMMIT;
       END IF;
+      SET SESSION lock_wait_timeout = v_table_wait_seconds, SESSION innodb_lock_wait_timeout = v_row_wait_seconds;
     END;
   END IF;
 END
