@@ -4,7 +4,8 @@ import type { SqlExecutor } from '../../core/ports/index.js'
 import { listOtherQueues, readConsumerQueues } from '../actions/consumer-queues.js'
 import { MIN_INBOX_RETENTION_SECONDS } from '../actions/missed-events.js'
 import { resolveEngine } from '../engine.js'
-import { createConsumerStore } from '../monitor/consumer-store.js'
+import { readConsumerDeclaration, readConsumerPositions } from '../monitor/consumer-store.js'
+import { readDatabaseNowMs } from '../monitor/doctor.js'
 import { integerOrNull, text } from '../shared/row.js'
 import { createQuery } from './query.js'
 
@@ -34,10 +35,10 @@ export async function readKnownConsumers(executor: SqlExecutor, schema: string):
     return []
   }
 
-  const store = createConsumerStore(executor, schema)
-  const [declaration, { positions, nowMs }, records, routedNames, queues] = await Promise.all([
-    store.readConsumerDeclaration(),
-    store.readConsumerScan(),
+  const [declaration, positions, nowMs, records, routedNames, queues] = await Promise.all([
+    readConsumerDeclaration(executor, schema),
+    readConsumerPositions(executor, schema),
+    readDatabaseNowMs(executor),
     readRecordPeriods(executor, schema),
     readRoutedNames(executor, schema),
     readConsumerQueues(executor, schema),
