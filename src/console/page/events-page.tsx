@@ -49,6 +49,7 @@ function MatchingEvents({ query }: { readonly query: URLSearchParams }): JSX.Ele
       {counts.answer && <Groups groups={counts.answer.groups} filter={counts.answer.filter} />}
       {shown && (
         <ActionButtons
+          key={query.toString()}
           filter={shown.filter}
           tab={tab}
           events={total ?? null}

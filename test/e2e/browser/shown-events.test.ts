@@ -171,6 +171,19 @@ describe('an action changes only the events that were shown', () => {
     await page.getByRole('button', { name: 'Replay 2 events' }).waitFor()
   })
 
+  test('one click on Replay applies the filter that is being typed and previews its events', async () => {
+    await writeSettled(4, delivered)
+    await rig.query("UPDATE outbox.receipts SET at = at - interval '2 hours'")
+    await writeSettled(2, delivered)
+    await open('#/events?status=delivered')
+    await expectVisible('6 rows')
+
+    await page.getByLabel('From (UTC)', { exact: true }).fill('1h')
+    await click('Replay…')
+
+    await page.getByRole('button', { name: 'Replay 2 events' }).waitFor()
+  })
+
   test('the list of a period includes the replayed events that Replay selects', async () => {
     await writeSettled(8, delivered)
     await rig.query("UPDATE outbox.receipts SET at = at - interval '30 minutes'")

@@ -1,3 +1,4 @@
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { ActionFilter, EventFilter, ActionName } from '../../../store/shared/engine-port.js'
 import type { StatusTab } from '../shared/address.js'
 import { useOutbox } from '../shared/outbox.js'
@@ -20,9 +21,31 @@ interface Props {
 
 const actionsForUnsendable: readonly ActionName[] = ['discard', 'reroute', 'release', 'acknowledge', 'redrive']
 
+/** The button whose press applied a filter field. It's clicked once the events for the new address have loaded. */
+let deferredPress: { readonly action: ActionName; readonly hash: string } | null = null
+
+function applyEditedField(action: ActionName): void {
+  const previousHash = location.hash
+  if (document.activeElement instanceof HTMLInputElement) {
+    document.activeElement.blur()
+  }
+  deferredPress = location.hash === previousHash ? null : { action, hash: location.hash }
+}
+
 /** Shows a button for each action that applies to the matching events. Each opens the drawer with a preview. */
 export function ActionButtons({ filter, tab, events, failed = 0, atMs, hasKey = true, isUnsendable = false }: Props) {
   const { plan } = useOutbox()
+  const group = useRef<HTMLDivElement>(null)
+
+  useLayoutEffect(() => {
+    const action = deferredPress?.hash === location.hash ? deferredPress.action : undefined
+    deferredPress = null
+
+    const button = action && group.current?.querySelector<HTMLButtonElement>(`[value=${action}]`)
+    button?.focus()
+    button?.click()
+  }, [])
+
   const countEvents = (action: ActionName): number | undefined => {
     if (events === null || tab !== 'open') {
       return events ?? undefined
@@ -39,7 +62,7 @@ export function ActionButtons({ filter, tab, events, failed = 0, atMs, hasKey = 
   }
 
   return (
-    <div class="buttons" role="group" aria-label="Actions">
+    <div ref={group} class="buttons" role="group" aria-label="Actions">
       {events !== 1 && tab !== 'open' && (
         <span>{events === null ? 'All matching events:' : `All ${formatCountWithNoun(events, 'event')}:`}</span>
       )}
@@ -47,7 +70,9 @@ export function ActionButtons({ filter, tab, events, failed = 0, atMs, hasKey = 
         <button
           type="button"
           key={intent.action}
-          onClick={() => plan(intent, { atMs, events: countEvents(intent.action) })}
+          value={intent.action}
+          onMouseDown={({ button }) => button === 0 && applyEditedField(intent.action)}
+          onClick={() => deferredPress === null && plan(intent, { atMs, events: countEvents(intent.action) })}
         >
           {getActionLabels(intent).plan}
           {tab === 'open' &&
