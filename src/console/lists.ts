@@ -4,13 +4,13 @@ import type { SqlDatabase } from '../core/ports/index.js'
 import { excludeLaterChanges } from '../operations/actions/bound-filter.js'
 import { resolveFilter } from '../operations/input/event-ids.js'
 import { explainInvalidTime, parseTime } from '../operations/input/time.js'
-import { countQueued, findRenames } from '../store/actions/actions.js'
+import { findRenames } from '../store/actions/actions.js'
 import { readAuditedEventIds } from '../store/actions/audit-log.js'
 import { readOperatorPauses } from '../store/actions/pause.js'
 import { MAX_LISTED_ROWS, readEventsPage } from '../store/list/browse.js'
 import { listEvents } from '../store/list/events.js'
 import { readKeyEvents } from '../store/list/key-events.js'
-import { MAX_GROUPS, readGroups } from '../store/list/queued-groups.js'
+import { readGroups } from '../store/list/queued-groups.js'
 import { readDestinations } from '../store/meta/destinations.js'
 import { readDatabaseNowMs } from '../store/monitor/doctor.js'
 import type { EventFilter } from '../store/shared/engine-port.js'
@@ -21,12 +21,15 @@ export async function listMatchingEvents(
   schema: string,
   { order, limit, cursor, ...view }: Calls['events']['request'],
 ): Promise<Calls['events']['answer']> {
-  const resolved = await resolveView(database, schema, view)
-  const search = { ...buildSearchFilter(view, resolved), order, limit, cursor, isQueuedOnly: view.isOpen }
-
   // A replay includes the events that a destination received under a former name, so its list must too.
-  const isReplayable = search.status === 'delivered' || search.status === 'discarded'
-  const renames = isReplayable ? await findRenames(database, schema, search.destination) : undefined
+  const { status, destination } = view.filter
+  const isReplayable = status === 'delivered' || status === 'discarded'
+  const [resolved, renames] = await Promise.all([
+    resolveView(database, schema, view),
+    isReplayable ? findRenames(database, schema, destination) : undefined,
+  ])
+
+  const search = { ...buildSearchFilter(view, resolved), order, limit, cursor, isQueuedOnly: view.isOpen }
   return { ...resolved, ...(await readEventsPage(database, schema, { ...search, renames })) }
 }
 
@@ -36,20 +39,7 @@ export async function countMatchingEvents(
   view: View,
 ): Promise<Calls['groups']['answer']> {
   const resolved = await resolveView(database, schema, view)
-  const filter = buildSearchFilter(view, resolved)
-  const groups = await readGroups(database, schema, filter)
-
-  // If there are too many groups to return, the totals need a separate count.
-  const counts =
-    groups.length < MAX_GROUPS
-      ? groups.map(({ status, events }) =>
-          status === 'failed' ? { pending: 0, failed: events } : { pending: events, failed: 0 },
-        )
-      : await countQueued(database, schema, filter)
-  const failed = counts.reduce((sum, count) => sum + count.failed, 0)
-  const pending = counts.reduce((sum, count) => sum + count.pending, 0)
-
-  return { ...resolved, groups, total: pending + failed, failed }
+  return { ...resolved, ...(await readGroups(database, schema, buildSearchFilter(view, resolved))) }
 }
 
 export async function listKeyEvents(
@@ -88,7 +78,10 @@ export async function resolveView(
   schema: string,
   { filter, times = {} }: View,
 ): Promise<ResolvedView> {
-  const nowMs = await readDatabaseNowMs(database)
+  const [nowMs, resolvedFilter] = await Promise.all([
+    readDatabaseNowMs(database),
+    resolveFilter(database, schema, filter, 'filter.ids'),
+  ])
   const resolvedTimes = Object.entries(times).map(([field, text]) => {
     const epochMs = parseTime(text, nowMs)
     if (epochMs === null) {
@@ -97,9 +90,9 @@ export async function resolveView(
     return [field, epochMs] as const
   })
 
-  const timedFilter: EventFilter = { ...filter, ...Object.fromEntries(resolvedTimes) }
+  const timedFilter: EventFilter = { ...resolvedFilter, ...Object.fromEntries(resolvedTimes) }
   checkPeriods(timedFilter)
-  return { filter: await resolveFilter(database, schema, timedFilter, 'filter.ids'), nowMs }
+  return { filter: timedFilter, nowMs }
 }
 
 /** @throws ConfigurationError if a time range doesn't end after it starts */

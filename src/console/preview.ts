@@ -29,7 +29,11 @@ export async function readPreview(
   // A card without a status counts pending and failed events, but not scheduled ones.
   const isDueOnly = shownAtMs !== undefined && (filter.status ?? filter.ids) === undefined && action !== 'replay'
   const bounded = { action, filter: isDueOnly ? excludeLaterChanges(filter, atMs) : boundFilter(action, filter, atMs) }
-  const preview = await previewAction(database, schema, bounded)
+  // A new replay hasn't queued anything yet, so omit its ID to save a lookup per event.
+  const preview = await previewAction(database, schema, {
+    action,
+    filter: { ...bounded.filter, replayId: filter.replayId },
+  })
 
   const queued = await countQueued(database, schema, bounded.filter)
   const held = getQueuesInFlight({ action, filter }, queued).reduce((sum, queue) => sum + queue.held, 0)
@@ -118,7 +122,7 @@ async function listEventTypes(database: SqlDatabase, schema: string, { action, f
     return []
   }
 
-  const groups = await readGroups(database, schema, filter)
+  const { groups } = await readGroups(database, schema, filter)
   const movableGroups = groups.filter(({ destination }) => destination !== filter.to)
   return [...new Set(movableGroups.flatMap(({ eventType }) => eventType ?? []))]
 }

@@ -1,4 +1,4 @@
-import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { resolveEngine } from '../engine.js'
 import { inPage } from '../shared/dialect.js'
 import type { ActionFilter, EventFilter, StatusName } from '../shared/engine-port.js'
@@ -20,10 +20,18 @@ export interface QueuedGroup {
   readonly oldestMs: number | null
 }
 
-export const MAX_GROUPS = 50
+export interface QueuedCounts {
+  /** The largest groups. */
+  readonly groups: readonly QueuedGroup[]
+  /** The number of matching events, including those in omitted groups. */
+  readonly total: number
+  readonly failed: number
+}
+
+const MAX_GROUPS = 50
 
 /**
- * Groups the queued events that match a filter, and returns the 50 largest groups, largest first.
+ * Counts the queued events that match a filter, and returns their 50 largest groups, largest first.
  *
  * @example
  * await readGroups(database, 'outbox', { status: 'failed', destination: 'orders' })
@@ -33,24 +41,30 @@ export async function readGroups(
   schema: string,
   filter: EventFilter,
   options?: PagingOptions,
-): Promise<readonly QueuedGroup[]> {
+): Promise<QueuedCounts> {
   if (filter.status === 'delivered' || filter.status === 'discarded') {
-    return []
+    return { groups: [], total: 0, failed: 0 }
   }
   if (await canSkipPaging(executor, schema, filter, options)) {
     return readPageGroups(executor, schema, filter, options)
   }
 
   const groups = new Map<string, QueuedGroup>()
+  let total = 0
+  let failed = 0
   for await (const page of paginateQueue(executor, schema, options)) {
-    for (const group of await readPageGroups(executor, schema, { ...filter, part: page ?? {} }, options)) {
+    const counts = await readPageGroups(executor, schema, { ...filter, part: page ?? {} }, options)
+    total += counts.total
+    failed += counts.failed
+
+    for (const group of counts.groups) {
       const name = JSON.stringify([group.destination, group.status, group.eventType, group.errorCode])
       const previous = groups.get(name)
       groups.set(name, previous === undefined ? group : addGroups(previous, group))
     }
   }
 
-  return [...groups.values()].sort((a, b) => b.events - a.events).slice(0, MAX_GROUPS)
+  return { groups: [...groups.values()].sort((a, b) => b.events - a.events).slice(0, MAX_GROUPS), total, failed }
 }
 
 const SAMPLED_EVENTS = 50_000
@@ -106,7 +120,7 @@ async function readPageGroups(
   schema: string,
   filter: ActionFilter,
   options?: PagingOptions,
-): Promise<readonly QueuedGroup[]> {
+): Promise<QueuedCounts> {
   // Don't limit the groups per page. A group that's small in one page can be among the largest overall.
   const hasMultiplePages = (filter.part?.after ?? filter.part?.through) !== undefined
   const { quoted, dialect } = await resolveEngine(executor, options)
@@ -124,6 +138,8 @@ async function readPageGroups(
       s.last_error_code AS error_code,
       MAX(s.last_error) AS error,
       COUNT(*) AS events,
+      CAST(SUM(COUNT(*)) OVER () AS ${dialect.bigintType}) AS total_events,
+      CAST(SUM(COUNT(s.failed_at)) OVER () AS ${dialect.bigintType}) AS total_failed,
       ${dialect.milliseconds('MIN(COALESCE(s.failed_at, s.due_at))', 'oldest_ms')}
     FROM ${quoted(schema)}.queue s
     WHERE ${ofQueue(quoted(schema))}
@@ -133,7 +149,17 @@ async function readPageGroups(
     ${hasMultiplePages ? '' : `LIMIT ${MAX_GROUPS}`}`
 
   const key = ['destination', 'failed', 'scheduled', 'event_type', 'error_code']
-  return (await readAllRows(executor, { sql, parameters, repeatable: true }, key, options)).map((row) => ({
+  const rows = await readAllRows(executor, { sql, parameters, repeatable: true }, key, options)
+  const [first] = rows
+  return {
+    groups: rows.map(toQueuedGroup),
+    total: first === undefined ? 0 : integer(first, 'total_events'),
+    failed: first === undefined ? 0 : integer(first, 'total_failed'),
+  }
+}
+
+function toQueuedGroup(row: SqlRow): QueuedGroup {
+  return {
     destination: text(row, 'destination'),
     status: boolean(row, 'failed') ? 'failed' : boolean(row, 'scheduled') ? 'scheduled' : 'pending',
     eventType: textOrNull(row, 'event_type'),
@@ -141,5 +167,5 @@ async function readPageGroups(
     error: textOrNull(row, 'error'),
     events: integer(row, 'events'),
     oldestMs: integerOrNull(row, 'oldest_ms'),
-  }))
+  }
 }
