@@ -3,7 +3,8 @@ import { setImmediate } from 'node:timers/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
 import type { CallName, Calls } from '../../src/console/contract.js'
 import { handleCall } from '../../src/console/handlers.js'
-import type { SqlDatabase } from '../../src/core/ports/index.js'
+import type { SqlDatabase, SqlExecutor } from '../../src/core/ports/index.js'
+import { createSerializer } from '../../src/db/shared/transaction.js'
 import { readEventsPage } from '../../src/store/list/browse.js'
 import type { EventFilter } from '../../src/store/shared/engine-port.js'
 import { startPlanRig } from '../support/database/plan-rig.js'
@@ -21,7 +22,14 @@ const isMysql = rig.engine === 'mysql'
 
 const toId = (number: number): string => `00000000-0000-7000-8000-${String(number).padStart(12, '0')}`
 
-function call<Name extends CallName>(name: Name, request: Calls[Name]['request'], database = session.executor) {
+// The counters belong to one connection, which can't run concurrent statements.
+const runSerially = createSerializer()
+const serialExecutor: SqlExecutor = {
+  ...session.executor,
+  execute: (statement) => runSerially(() => session.executor.execute(statement)),
+}
+
+function call<Name extends CallName>(name: Name, request: Calls[Name]['request'], database = serialExecutor) {
   const context = { databaseName: 'shop', schema: 'outbox', actor: 'ann', mayWrite: false }
   return handleCall({ ...context, database: database as SqlDatabase }, name, request)
 }
