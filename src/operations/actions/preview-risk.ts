@@ -15,10 +15,10 @@ export async function findPreviewRisk(
   executor: SqlExecutor,
   schema: string,
   intent: EventIntent,
-  counts: ActionCounts & { readonly keys?: number },
+  counts: ActionCounts & { readonly keys?: number; readonly limit?: number },
   queued: readonly QueuedEvents[],
 ): Promise<string | null> {
-  const { events, keys = 0 } = counts
+  const { events, keys = 0, limit = Infinity } = counts
   if (events === 0) {
     return null
   }
@@ -40,7 +40,7 @@ export async function findPreviewRisk(
     isTargetPaused: pauses.some(({ destination }) => destination === intent.filter.to),
   })
   const againRisk = await findReplayAgainRisk(executor, schema, intent.filter, counts)
-  return joinRisks(await findReplayRouteRisk(executor, schema, intent), risk, againRisk)
+  return joinRisks(await findReplayRouteRisk(executor, schema, intent, limit), risk, againRisk)
 }
 
 function isThrottlingError(code: string | null): boolean {

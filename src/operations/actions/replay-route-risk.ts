@@ -15,6 +15,7 @@ export async function findReplayRouteRisk(
   executor: SqlExecutor,
   schema: string,
   { action, filter }: EventIntent,
+  limit: number,
 ): Promise<string | null> {
   // A repair of missed events sends only the types that its consumer declares.
   if (action !== 'replay' || filter.missedBy !== undefined) {
@@ -22,7 +23,7 @@ export async function findReplayRouteRisk(
   }
 
   const [typesByTarget, routes, destinations] = await Promise.all([
-    readReplayedTypes(executor, schema, filter),
+    readReplayedTypes(executor, schema, filter, limit),
     readRoutes(executor, schema).catch(nullIfUnreadable),
     readDestinations(executor, schema),
   ])

@@ -4,18 +4,24 @@ import type { ActionFilter } from '../shared/engine-port.js'
 import { buildRenameSql } from '../shared/renames.js'
 import { text } from '../shared/row.js'
 import { buildFilterConditions } from '../shared/search.js'
-import { paginateFilter } from './action-pages.js'
+import { chooseIds, paginateFilter, resolveBatchFilter } from './action-pages.js'
 import { findRenames } from './actions.js'
 
 /** Keeps the response small even if every event has a different type. */
 const MAX_COMBINATIONS = 1000
 
-/** Returns the event types among the receipts that match a replay's filter, keyed by the destination they're sent to. */
+/**
+ * Returns the event types among the receipts that match a replay's filter, keyed by the destination they're sent to.
+ *
+ * @param limit the maximum number of events that the replay sends, which can be Infinity
+ */
 export async function readReplayedTypes(
   executor: SqlExecutor,
   schema: string,
-  filter: ActionFilter,
+  fullFilter: ActionFilter,
+  limit: number,
 ): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+  const filter = limit === Infinity ? fullFilter : await narrowToBatch(executor, schema, fullFilter, limit)
   const { quoted, dialect } = await resolveEngine(executor)
   const outbox = quoted(schema)
   const renames = await findRenames(executor, schema, filter.destination)
@@ -39,4 +45,16 @@ export async function readReplayedTypes(
     }
   }
   return types
+}
+
+/** Scripts repeat a limited replay in a loop, so it must not read all of the matching receipts each time. */
+async function narrowToBatch(
+  executor: SqlExecutor,
+  schema: string,
+  fullFilter: ActionFilter,
+  maxRows: number,
+): Promise<ActionFilter> {
+  const batch = { action: 'replay', filter: fullFilter, maxRows } as const
+  const filter = await resolveBatchFilter(executor, schema, batch)
+  return { ...filter, ids: filter.ids ?? (await chooseIds(executor, schema, batch)) }
 }

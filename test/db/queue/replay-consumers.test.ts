@@ -241,6 +241,20 @@ describe('the preview of a replay', () => {
   ])('does not mention routes for %j', async (filter) => {
     expect(await previewRisk(filter)).not.toContain('no route')
   })
+
+  // "Removed" is the third event that was delivered to this destination.
+  test.each([
+    [2, false],
+    [3, true],
+  ])('examines only the events within a limit of %i', async (limit, isNamed) => {
+    const command = `replay --destination sales --limit ${limit} --reason test --json`
+
+    const { out } = await runOnDatabase(rig.url, command.split(' '))
+
+    const { events, risk } = JSON.parse(out) as { events: number; risk: string }
+    expect(events).toBe(limit)
+    expect(risk.includes('no route sends "Removed"')).toBe(isNamed)
+  })
 })
 
 describe('a replay after a cleanup with a retention period of 3 days', () => {
