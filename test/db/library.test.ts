@@ -67,7 +67,7 @@ describe.for(directDrivers)("if the inbox's commit never reaches the database, w
       }
       driver.loseCommitRequest?.()
     })
-    await expect(delivery).rejects.toThrow()
+    await expect(delivery).rejects.toThrow(/./)
 
     const outcome = await driver.inbox
       .handle(eventId, () => Promise.resolve())
