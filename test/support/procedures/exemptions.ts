@@ -33,13 +33,6 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
       'outbox adopt --table event_publication --map payload=serialized_event  --where "listener_id = \'broker\'" --pending "completion_date IS NULL" --mark "completion_date = now()"',
     ],
   },
-  'operate/runbook.md#Refused rows': {
-    test: 'test/db/queue/refused-rows.test.ts',
-    commands: [
-      'outbox refused send --column payload --unquote --dry-run',
-      'outbox refused discard --row <number> --reason "..."',
-    ],
-  },
   'operate/runbook.md#Lost events': {
     test: 'test/db/queue/lost-events.test.ts',
     commands: ['outbox doctor --repair --reason "..."'],
