@@ -41,7 +41,7 @@ describe('the account check', () => {
     const report = await command.readReport()
     expect(report).toMatch(/OutboxMigration\w+ CREATE_FAILED .*planted in <account> with password=<password>/)
     expect(report).not.toMatch(new RegExp(`${ACCOUNT}|hunter2`))
-    expect(Object.values(parseOutcomes(report))).toEqual(['Failed', ...Array<string>(12).fill('Not run'), 'Passed'])
+    expect(Object.values(parseOutcomes(report))).toEqual(['Failed', ...Array<string>(14).fill('Not run'), 'Passed'])
     await expectUnchanged()
   })
 
@@ -55,7 +55,7 @@ describe('the account check', () => {
     expect(await command.ended).toBe(1)
     expect(command.output()).toContain('The stack is gone.')
     expect(Object.values(parseOutcomes(await command.readReport()))).toEqual([
-      ...Array<string>(13).fill('Not run'),
+      ...Array<string>(15).fill('Not run'),
       'Passed',
     ])
     await expectUnchanged()
