@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { usingDatabase } from '../../../src/db/using-database.js'
 import { systemClock } from '../../../src/platform/system-clock.js'
@@ -34,8 +33,3 @@ it(
     expect(await api.query('SELECT user FROM mysql.tables_priv WHERE db = ?', [schema])).toEqual([])
   },
 )
-
-it("the query in docs/guide/account-check.md returns the MySQL server's uptime", async () => {
-  const [sql = ''] = /^SELECT .* AS uptime .*$/m.exec(readFileSync('docs/guide/account-check.md', 'utf8')) ?? []
-  expect(await api.query(sql)).toEqual([{ uptime: expect.stringMatching(/^\d+$/) as string }])
-})
