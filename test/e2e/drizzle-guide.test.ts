@@ -1,4 +1,4 @@
-// Runs the service and consumer from docs/guide/database-libraries.md as separate database users with the guide's grants.
+// Runs the service and consumer from docs/guide/database-libraries.md as separate database users.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
@@ -8,8 +8,16 @@ import { createTestFolder } from '../support/commands/temporary-folder.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
 
-const section = readSections().get('guide/database-libraries.md#Drizzle on the Data API')!
-const statements = findCodeBlocks(section, 'sql')[0]!.split(';').slice(0, -1)
+const sections = readSections()
+const [service = ''] = findCodeBlocks(sections.get('guide/database-libraries.md#With Drizzle')!, 'ts')
+const dataApiFiles = findCodeBlocks(sections.get('guide/database-libraries.md#Drizzle on the Data API')!, 'ts')
+const statements = [
+  'CREATE TABLE orders (id integer PRIMARY KEY, sku text NOT NULL)',
+  'CREATE TABLE stock (sku text PRIMARY KEY, reserved integer NOT NULL)',
+  'GRANT INSERT ON orders TO shop_orders',
+  'GRANT outbox_writer TO shop_orders',
+  'GRANT SELECT, UPDATE ON stock TO shop_stock',
+]
 
 const program = `
   import assert from 'node:assert/strict'
@@ -28,8 +36,8 @@ const program = `
     for (const sql of ${JSON.stringify(statements)}) await run(sql)
     await run("INSERT INTO stock VALUES ('book', 0)")
 
-    await assert.rejects(orders.handler({ id: 1.5, sku: 'book' }), /id must be an integer/)
-    for (const id of [42, 42]) await orders.handler({ id, sku: 'book' })
+    await orders.placeOrder({ id: 42, sku: 'book' })
+    await assert.rejects(orders.placeOrder({ id: 42, sku: 'book' }))
     await stack.invoke('relay')
     const batch = await stack.receive('bus')
     const failures = [await stock.handler(batch), await stock.handler(batch)].flatMap((one) => one.batchItemFailures)
@@ -51,7 +59,8 @@ test(
 
     writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }')
     writeFileSync(path.join(folder, 'main.js'), program)
-    for (const code of findCodeBlocks(section, 'ts').filter((block) => block.startsWith('// '))) {
+    writeFileSync(path.join(folder, 'orders.ts'), service)
+    for (const code of dataApiFiles) {
       const name = code.slice('// '.length, code.indexOf('\n'))
       writeFileSync(path.join(folder, name), code)
     }

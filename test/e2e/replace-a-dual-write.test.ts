@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { readSections } from '../support/procedures/manual.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
-import { createProject, runProjectTests } from '../support/manual/reader-project.js'
+import { createProject, readServiceGrants, runProjectTests } from '../support/manual/reader-project.js'
 import { buildAppModule, createShopStack } from '../support/manual/shop-stack.js'
 
 const sections = readSections()
@@ -17,7 +17,7 @@ const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-publi
 const [sendMessage = ''] = getGuideBlocks('Replace a `sendMessage`, `publish` or `putEvents` call')
 const [client = ''] = getGuideBlocks("1. Disable the SDK's retries")
 const [queueService = ''] = getGuideBlocks('2. Write the event in your transaction')
-const [grants = ''] = getGuideBlocks('3. Grant access to the outbox')
+const grants = readServiceGrants()
 const queueStack = getGuideBlocks('4. Add the outbox to your stack').join('')
 const queueTest = getCodeBlocks('guide/test-your-service.md#In JavaScript or TypeScript').join('')
 const [consumer = ''] = getCodeBlocks('start/consume-events.md#Write the handler')
@@ -94,7 +94,7 @@ test("the sendMessage guide's service stores an order only with its event, and a
 
     test('the migration runs again through the Data API, one line at a time', async () => {
       const { createDataApiDatabase } = await import('aurora-outbox-relay/data-api')
-      for (const sql of readFileSync('grants.sql', 'utf8').trim().split('\\n').slice(1)) {
+      for (const sql of readFileSync('grants.sql', 'utf8').trim().split('\\n')) {
         await createDataApiDatabase().execute({ sql, repeatable: true })
       }
     })

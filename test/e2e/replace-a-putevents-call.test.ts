@@ -1,10 +1,11 @@
 // Follows "Replace a `putEvents` call" from start to finish, using its code blocks.
 import { execSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
 import { describe, expect, test } from 'vitest'
 import { createSuiteFolder } from '../support/commands/temporary-folder.js'
 import { findCodeBlocks } from '../support/manual/code-blocks.js'
-import { runProjectTests } from '../support/manual/reader-project.js'
+import { readServiceGrants, runProjectTests } from '../support/manual/reader-project.js'
 import { buildAppModule, createShopStack } from '../support/manual/shop-stack.js'
 import { readSections } from '../support/procedures/manual.js'
 
@@ -13,7 +14,7 @@ const getCodeBlocks = (section: string) => findCodeBlocks(sections.get(section)!
 const getGuideBlocks = (heading: string) => getCodeBlocks(`guide/replace-a-publish-call.md#${heading}`)
 const [client = ''] = getGuideBlocks("1. Disable the SDK's retries")
 const [queueService = ''] = getGuideBlocks('2. Write the event in your transaction')
-const [grants = ''] = getGuideBlocks('3. Grant access to the outbox')
+const grants = readServiceGrants()
 const [, connectService = ''] = getGuideBlocks('4. Add the outbox to your stack')
 const [putEvents = '', writeEvents = '', outboxStack = ''] = getGuideBlocks('Replace a `putEvents` call')
 const [consumer = ''] = getGuideBlocks('A rule that invokes Lambda')
@@ -52,6 +53,7 @@ const CLI = `"${process.execPath}" dist/esm/bin/outbox.js`
 const printCommand = `${createInbox.trim().replace('npx --no-install aurora-outbox-relay', CLI)} --print`
 const guideFiles = {
   'app.js': buildAppModule(stack),
+  'add-rule.mjs': readFileSync('examples/javascript/add-rule.mjs', 'utf8'),
   'database.js': client,
   'orders.js': replaceOnce(queueService, /await outbox\.write\([^]*?\]\)/, writeEvents),
   'grants.sql': grants,
@@ -78,6 +80,8 @@ test("the guide's service sends the same events as before, and its handler appli
     const deliver = async (receive) => stack.invoke('relay').then(receive)
 
     test('both ways send the same events', async () => {
+      const { EventBridge } = await import('@aws-sdk/client-eventbridge')
+      const eventBridge = new EventBridge()
       const receive = await addRule('all', { source: [{ prefix: 'shop.' }] })
       const summarize = (events) => events.map((event) => [event.source, event['detail-type'], event.detail]).sort()
       const order = { id: 44, sku: 'Bücher "A" 📚' }

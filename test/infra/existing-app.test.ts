@@ -1,4 +1,5 @@
 // Synthesizes the manual's examples for apps with their own services, queues and policies.
+import { readFileSync } from 'node:fs'
 import * as cdk from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { AttributeType, TableV2 } from 'aws-cdk-lib/aws-dynamodb'
@@ -114,7 +115,7 @@ it('the consumer without SQL gets a table with the attributes that Powertools us
   const stack = otherStack()
   const blocks = blocksBelow('docs/guide/other-consumers.md', '## Without a SQL database', 'ts')
 
-  await addToStack(stack, blocks.slice(1), { receiptFunction: createFunction(stack) })
+  await addToStack(stack, blocks, { receiptFunction: createFunction(stack) })
 
   const template = Template.fromStack(stack)
   expect(getFunctionEnvironment(template, 'Handler')).toHaveProperty('TABLE_NAME')
@@ -133,9 +134,9 @@ describe("the policy guide's stack", async () => {
     privateSubnetRouteTableIds: ['rtb-12345678'],
   })
   const { cluster } = buildOutboxProps(stack, {})
-  const headings = ['## Add a key and a VPC', '## Reserve concurrency', '## Suppress the remaining findings']
-  const blocks = headings.flatMap((heading) => blocksBelow('docs/guide/policy-checks.md', heading, 'ts'))
-  await addToStack(stack, blocks, {
+  const example = readFileSync('examples/cdk/policy-checks.mjs', 'utf8')
+  const addOutbox = (await runExample(example, imports)) as (stack: cdk.Stack, props: object) => void
+  addOutbox(stack, {
     vpc,
     cluster,
     bus: new EventBus(stack, 'Events'),

@@ -3,8 +3,15 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { blocksBelow } from '../commands/manual-steps.js'
 
 type Files = Readonly<Record<string, string>>
+
+/** Returns the manual's migration for the writer role, along with the service's access to its own table. */
+export function readServiceGrants(): string {
+  const [writerGrants = ''] = blocksBelow('docs/guide/existing-app.md', '## Create roles in your migrations', 'sql')
+  return `${writerGrants}GRANT SELECT, INSERT ON orders TO shop_orders;\n`
+}
 
 /** Creates a project in `parent` that has this package installed, and returns its path. */
 export function createProject(parent: string, files: Files): string {

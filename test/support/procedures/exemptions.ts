@@ -56,13 +56,6 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     test: 'test/db/consumer-retry.test.ts',
     commands: ['outbox retry --consumer "<consumer>" --queue "<queue ARN>" --reason "..."'],
   },
-  'guide/replace-a-publish-call.md#Recover failed events': {
-    reason:
-      "It deletes only the message that the function has just handled. The local stack can't invoke that function.",
-    commands: [
-      `aws sqs delete-message --queue-url "<queue URL>" --receipt-handle "$(jq -r '.Messages[0].ReceiptHandle' message.json)"`,
-    ],
-  },
   "guide/personal-data.md#Erase a person's events": {
     test: 'test/db/queue/erasure-other-people.test.ts',
     commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --containing c-1042 --reason "request 88"'],
