@@ -1,13 +1,10 @@
 // Measures the operator's views after a consumer has failed 50 events per second for an hour, with a million deliveries.
+import type { CallName } from '../../src/console/contract.js'
+import { handleCall } from '../../src/console/handlers.js'
 import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { changeConsumerEvents } from '../../src/operations/consumers/change-events.js'
-import { requireConsumer } from '../../src/operations/consumers/find-consumer.js'
 import { readDeliveryState } from '../../src/operations/diagnostics/delivery-state.js'
-import { deadlineAfter } from '../../src/platform/deadline.js'
-import { systemClock } from '../../src/platform/system-clock.js'
-import { listConsumerEvents } from '../../src/store/consumers/list.js'
 import { consumerStateNames } from '../../src/store/shared/engine-port.js'
-import type { ConsumerFilter } from '../../src/store/consumers/search.js'
 import { writeConsumerDeclaration } from '../../src/store/monitor/consumer-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import type { TestConnection } from '../../test/support/database/connection.js'
@@ -46,20 +43,19 @@ async function measure(engine: EngineName, context: SuiteContext): Promise<reado
   }
   const timeView = (name: string, work: () => Promise<unknown>) => time(name, work, { atMost: MAX_VIEW_MS })
   const readStatus = () => readDeliveryState(database, 'outbox')
-  const list = async (filter: Omit<ConsumerFilter, 'consumer'>): Promise<unknown> => {
-    const consumer = await requireConsumer(database, 'outbox', 'stock')
-    const search = { consumer, filter: { consumer: 'stock', ...filter }, order: 'newest', limit: PAGE_ROWS } as const
-    // As in the console, a search that finds little stops after a second.
-    return listConsumerEvents(database, 'outbox', { ...search, deadline: deadlineAfter(systemClock, 1000) })
-  }
+  const outbox = { database, databaseName: 'bench', schema: 'outbox', actor: 'bench', mayWrite: false }
+  const callConsole = (name: CallName, request: object) => () => handleCall(outbox, name, request)
 
   await timeView('status without failures', readStatus)
 
   const firstFailedId = String(historyEvents - context.size(FAILED_EVENTS)).padStart(8, '0')
   await failEvents(connection, firstFailedId)
   await timeView('status with failures', readStatus)
-  for (const state of consumerStateNames) {
-    await timeView(`list of ${state} events`, () => list({ state }))
+  await timeView('console overview', callConsole('now', {}))
+  await timeView('console list of events', callConsole('events', { filter: {}, order: 'newest', limit: PAGE_ROWS }))
+  for (const state of ['open', ...consumerStateNames]) {
+    const request = { filter: { consumer: 'stock', state }, limit: PAGE_ROWS }
+    await timeView(`console list of the consumer's ${state} events`, callConsole('consumerEvents', request))
   }
 
   const intent = { action: 'discard', filter: { consumer: 'stock' }, limit: context.size(DISCARDED_EVENTS) } as const
