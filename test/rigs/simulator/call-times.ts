@@ -12,7 +12,7 @@ const JSON_BYTES = { response: 60, columnMetadata: 265, value: 17 }
 /** An empty claim has metadata for these columns too. */
 const CLAIM_COLUMNS = 3
 
-/** The CPU times after a session reset on the slower host in performance.md, rounded to whole milliseconds. */
+/** The CPU times after a session reset on the Intel Xeon in performance.md, rounded to whole milliseconds. */
 const DATABASE_MS = {
   postgres: { claim: 12, emptyClaim: 4, settle: 6, other: 1 },
   mysql: { claim: 22, emptyClaim: 16, settle: 10, other: 1 },
