@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import type pg from 'pg'
-import type { createInbox, createOutbox, eraseEvents } from '../../../src/client/drivers/pg.js'
+import type { createInbox, createOutbox, eraseEvents, sqsHandler } from '../../../src/client/drivers/pg.js'
 import type { startLocalStack } from '../../../src/local/stack.js'
 import type { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import type { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
@@ -21,6 +21,7 @@ export interface ClientLibrary {
     ownsUnnamedInbox?: boolean
   }) => ReturnType<typeof createInbox>
   readonly eraseEvents: typeof eraseEvents
+  readonly sqsHandler: typeof sqsHandler
 }
 
 export type Release = Awaited<ReturnType<typeof loadRelease>>

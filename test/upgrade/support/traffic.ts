@@ -2,17 +2,22 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import type { LocalStackDescription } from '../../../src/local/stack.js'
+import { sqsEvent } from '../../../src/local/testing.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { readQueue, type Delivery } from '../../support/destinations/queue-reader.js'
 import type { ClientLibrary } from './released.js'
 
 const KEYS = 4
+/** The first attempt at one in this many events fails. */
+const FAILURE_INTERVAL = 3
 /** Keeps the traffic from starving the migration on a small machine. */
 const THINK_MS = 160
 /** One call of a migration takes about this long on an idle machine. */
 const IDLE_CALL_MS = 10
 /** After this long without a call, a migration is either finished or possibly waiting for a writer. */
 const STALL_MS = 120
+
+class PlantedError extends Error {}
 
 /**
  * Pauses for `ms`. On a busy machine, also waits for the migration to make the progress expected on an idle machine.
@@ -43,7 +48,7 @@ export async function startTraffic(
 
   const state = { libraries: [initialLibrary], errors: [] as string[], written: [] as string[], isWriting: true }
   const library = (turn: number) => state.libraries[turn % state.libraries.length]!
-  /** Names each release's writer and consumer when they commit. A test can clear this set. */
+  /** Names each release's writer, consumer and failing consumer when they make progress. A test can clear this set. */
   const activePrograms = new Set<string>()
   const markActive = (role: string, release: ClientLibrary) =>
     activePrograms.add(`${role} ${state.libraries.indexOf(release)}`)
@@ -93,14 +98,35 @@ export async function startTraffic(
     client.release()
   }
 
+  const createInbox = (release: ClientLibrary) =>
+    release.createInbox({ database: pool, consumer: 'shop', ownsUnnamedInbox: true })
+  const applyEffect = (tx: Pick<pg.ClientBase, 'query'>, id: string) => tx.query(`INSERT INTO effects VALUES ('${id}')`)
+
   const handle = async (id: string, turn: number) => {
     const release = library(turn)
-    const inbox = release.createInbox({ database: pool, consumer: 'shop', ownsUnnamedInbox: true })
 
-    const { handled } = await inbox.handle({ id }, (tx) => tx.query(`INSERT INTO effects VALUES ('${id}')`))
+    const { handled } = await createInbox(release).handle({ id }, (tx) => applyEffect(tx, id))
     if (handled) {
       markActive('consumer', release)
     }
+  }
+
+  const failIfDue = async (id: string, turn: number) => {
+    if (turn % FAILURE_INTERVAL !== 0) {
+      return
+    }
+
+    const release = library(turn / FAILURE_INTERVAL)
+    const applyAndFail = async (_: unknown, tx: Pick<pg.ClientBase, 'query'>) => {
+      await applyEffect(tx, id)
+      throw new PlantedError()
+    }
+    const onFailure = (error: unknown) =>
+      error instanceof PlantedError ? void markActive('failing consumer', release) : recordError(error)
+
+    const options = { reportBatchItemFailures: true, onFailure }
+    const handler = release.sqsHandler(createInbox(release), { Live: applyAndFail }, options)
+    await handler(sqsEvent([{ id, eventType: 'Live', payload: {} }]))
   }
 
   let isReading = true
@@ -113,7 +139,9 @@ export async function startTraffic(
       const turn = arrived.length
       handling = handling.then(() =>
         Promise.all([
-          handle(delivery.eventId, turn).then(() => handle(delivery.eventId, turn + 1)),
+          failIfDue(delivery.eventId, turn)
+            .then(() => handle(delivery.eventId, turn))
+            .then(() => handle(delivery.eventId, turn + 1)),
           handle(arrived[turn >> 1]?.eventId ?? delivery.eventId, turn + 1),
         ]).catch(recordError),
       )
