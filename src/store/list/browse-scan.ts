@@ -20,6 +20,8 @@ export interface Scan {
   /** Where to continue. */
   start: Position | undefined
   isDone: boolean
+  /** The total size of its windows so far. */
+  entriesRead: number
   lastWindow?: { readonly entries: number; readonly matches: number }
 }
 
@@ -34,6 +36,7 @@ export async function advanceScan(
   const window = await planWindow(context, scan, entries, maxEntries)
   const rows = await context.read(buildWindowQuery(table, context, window))
   const positions = rows.map(toPosition)
+  scan.entriesRead += entries
   scan.lastWindow = { entries, matches: 0 }
 
   const isFull = rows.some((row) => integer(row, 'is_end') === 1)
