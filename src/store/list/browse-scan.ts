@@ -22,6 +22,8 @@ export interface Scan {
   isDone: boolean
   /** The total size of its windows so far. */
   entriesRead: number
+  /** Set once a window couldn't advance the scan, such as when one event's destinations filled it. */
+  hasStalled?: boolean
   lastWindow?: { readonly entries: number; readonly matches: number }
 }
 
@@ -50,6 +52,7 @@ export async function advanceScan(
   // An unordered range is only usable if it fits in one window.
   const isEnd = ({ timeUs, id }: Position): boolean => timeUs === end.timeUs && id === end.id
   if (scan.ranges[0].order === undefined || (scan.start !== undefined && isEnd(scan.start))) {
+    scan.hasStalled = true
     return
   }
 
@@ -84,8 +87,9 @@ async function planWindow(context: ListContext, scan: Scan, entries: number, max
     return { ranges, start, entries: Math.min(entries, neededMatches) }
   }
 
+  // A window that counts only matches doesn't grow, so it would stall again.
   const isLarge = scan.lastWindow !== undefined && entries > LARGE_WINDOW_SHARE * maxEntries
-  if (!isLarge || range.table === 'events' || range.order === undefined) {
+  if (!isLarge || scan.hasStalled === true || range.table === 'events' || range.order === undefined) {
     return { ranges, start, entries }
   }
 
