@@ -653,3 +653,28 @@ describe('a wrapper that hides its connection', () => {
     await expect(result).rejects.toThrow(FAILED_WRITE)
   })
 })
+
+test.runIf(!isMysql)(
+  "closes the connection if query_timeout drops the rollback after a failed write's commit",
+  async () => {
+    const client = new pg.Client(database.url)
+    await client.connect()
+    onTestFinished(() => client.end())
+    await pgPool.query('SELECT pg_advisory_lock(7)')
+    await client.query('BEGIN')
+    await client.query(insertMark('lost change'))
+
+    // Every later statement times out in the queue behind this one.
+    const waiting = client.query('SELECT pg_advisory_xact_lock(7)').catch(ignore)
+    const { connectionParameters } = client as unknown as { connectionParameters: { query_timeout: number } }
+    connectionParameters.query_timeout = 20
+    await expect(onPg.createOutbox().write(client, [buildEvent()])).rejects.toThrow('Query read timeout')
+    await expect(client.query('COMMIT')).rejects.toThrow(/./)
+
+    connectionParameters.query_timeout = 0
+    await pgPool.query('SELECT pg_advisory_unlock(7)')
+    await waiting
+    await expect(client.query('COMMIT')).rejects.toThrow('not queryable')
+    expect(await listStored()).toEqual([])
+  },
+)

@@ -7,6 +7,8 @@ import { FAILING_SQL } from '../../../store/shared/failed-write.js'
 import type { EndWatcher, WriteProgress } from '../../../store/shared/writing-port.js'
 import { isPgClient } from './connections.js'
 import { parseControl, type ControlStatement } from './control-statement.js'
+import { closeConnection } from './cut-off.js'
+import { isQueryTimeout } from './query-timeout.js'
 
 type Method = (this: unknown, ...args: unknown[]) => unknown
 
@@ -148,7 +150,13 @@ function getGuard(connection: object, protocol: Protocol): Guard {
       // Not every library rolls back after a failed commit, and MySQL's BEGIN would commit an abandoned transaction.
       const send = (sql: string, callerArgs: readonly unknown[]) =>
         (Reflect.get(target, protocol.methods[0]) as Method).apply(target, protocol.toArguments(sql, callerArgs))
-      const rollback = send('ROLLBACK', [ignore])
+      // If pg's `query_timeout` drops this rollback, the connection's next user would inherit the transaction.
+      const closeIfDropped = (error: unknown): void => {
+        if (isQueryTimeout(error)) {
+          closeConnection(target)
+        }
+      }
+      const rollback = send('ROLLBACK', [closeIfDropped])
       if (rollback instanceof Promise) {
         rollback.catch(ignore)
       }
