@@ -38,7 +38,7 @@ describe('a section that a test names', () => {
   })
 
   it('is accepted if it has the block', () => {
-    const code = `const page = '${RUNBOOK}'\nblocksBelow(page, '## Failed events', 'sh')`
+    const code = `const page = '${RUNBOOK}'\nblocksBelow(page, '## Missed events', 'sh')`
 
     expect([...validateTestedSections('a.ts', code)]).toEqual([])
   })
