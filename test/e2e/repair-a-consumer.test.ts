@@ -112,7 +112,7 @@ test('a discard lets a FIFO consumer resume in order, and a reopen lets it apply
 
   const { effects } = await consume('picks', 'ordered')
   const [replay] = /outbox replay .*/.exec((await outbox(reopen, values)).text)!
-  expect(await outbox(replay, { 'bus or ordered': 'ordered' })).toMatchObject({ code: 0 })
+  expect(await outbox(replay, { 'bus or ordered': 'ordered', reason: 'reopened' })).toMatchObject({ code: 0 })
   await runRelay()
   await expect.poll(() => effects).toEqual(['OrderPlaced bad'])
 })
