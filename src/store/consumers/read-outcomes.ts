@@ -40,32 +40,59 @@ async function readPage(
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, EventOutcomes>> {
   const names = consumers.map(({ name }) => name)
-  const deliveryRows = await readDestinations(executor, schema, ids)
-  const eventTypes = new Set(deliveryRows.map((row) => textOrNull(row, 'event_type')))
-  const awaitingConsumers = consumers.filter(({ types }) => types.some(({ eventType }) => eventTypes.has(eventType)))
-
-  // Read the facts last so that an event that's handled in between isn't left without a state.
-  const unhandledSets = await Promise.all(
-    awaitingConsumers.map(
-      async (consumer) => [consumer.name, await findUnhandled(executor, schema, consumer, ids)] as const,
-    ),
-  )
-  const unhandledIds = new Map(unhandledSets)
-  const factsById = Map.groupBy(await readFacts(executor, schema, names, ids), (row) => text(row, 'id'))
+  const [deliveryRows, factRows] = await Promise.all([
+    readDestinations(executor, schema, ids),
+    readFacts(executor, schema, names, ids),
+  ])
   const deliveriesById = Map.groupBy(deliveryRows, (row) => text(row, 'id'))
-
-  const resolveEvent = (id: string): EventOutcomes => {
-    const rowsByName = Map.groupBy(factsById.get(id) ?? [], (row) => text(row, 'consumer'))
-    const facts = new Map(rowsByName.entries().map(([name, rows]) => [name, toFacts(rows)]))
-
-    const outcomes = names.flatMap((name) => {
-      const consumerFacts = facts.get(name)
-      const outcome = consumerFacts && resolveOutcome(name, consumerFacts)
-      return outcome ?? (unhandledIds.get(name)?.has(id) === true ? buildPlainOutcome(name, 'unhandled') : [])
-    })
-    return { outcomes, facts, destinations: (deliveriesById.get(id) ?? []).map((row) => text(row, 'destination')) }
+  const factsById = groupFacts(factRows)
+  const findOutcome = (id: string, name: string): ConsumerOutcome | null => {
+    const facts = factsById.get(id)?.get(name)
+    return facts === undefined ? null : resolveOutcome(name, facts)
   }
+
+  // Most events have an outcome by now, so only the others need the slower check.
+  const unhandledIds = new Map<string, ReadonlySet<string>>()
+  const statelessIds = new Set<string>()
+  await Promise.all(
+    consumers.map(async (consumer) => {
+      const types = new Set<string | null>(consumer.types.map(({ eventType }) => eventType))
+      const isDeclared = (id: string) => deliveriesById.get(id)?.some((row) => types.has(textOrNull(row, 'event_type')))
+      const openIds = ids.filter((id) => isDeclared(id) === true && findOutcome(id, consumer.name) === null)
+
+      const found = await findUnhandled(executor, schema, consumer, openIds)
+      unhandledIds.set(consumer.name, found)
+      openIds.filter((id) => !found.has(id)).forEach((id) => statelessIds.add(id))
+    }),
+  )
+
+  // Read these again so that an event that was handled in between isn't left without a state.
+  if (statelessIds.size > 0) {
+    groupFacts(await readFacts(executor, schema, names, [...statelessIds])).forEach((facts, id) =>
+      factsById.set(id, facts),
+    )
+  }
+
+  const resolveEvent = (id: string): EventOutcomes => ({
+    outcomes: names.flatMap(
+      (name) =>
+        findOutcome(id, name) ?? (unhandledIds.get(name)?.has(id) === true ? buildPlainOutcome(name, 'unhandled') : []),
+    ),
+    facts: factsById.get(id) ?? new Map(),
+    destinations: (deliveriesById.get(id) ?? []).map((row) => text(row, 'destination')),
+  })
   return new Map(ids.map((id) => [id, resolveEvent(id)]))
+}
+
+/** Groups the rows by event ID and then by consumer. */
+function groupFacts(rows: readonly SqlRow[]): Map<string, EventOutcomes['facts']> {
+  const groupByConsumer = (eventRows: readonly SqlRow[]): EventOutcomes['facts'] => {
+    const rowsByName = Map.groupBy(eventRows, (row) => text(row, 'consumer'))
+    return new Map(rowsByName.entries().map(([name, consumerRows]) => [name, toFacts(consumerRows)]))
+  }
+
+  const rowsById = Map.groupBy(rows, (row) => text(row, 'id'))
+  return new Map(rowsById.entries().map(([id, eventRows]) => [id, groupByConsumer(eventRows)]))
 }
 
 function toFacts(rows: readonly SqlRow[]): ConsumerFacts {
@@ -136,6 +163,10 @@ async function findUnhandled(
   consumer: KnownConsumer,
   ids: readonly string[],
 ): Promise<ReadonlySet<string>> {
+  if (ids.length === 0) {
+    return new Set()
+  }
+
   const query = await createQuery(executor, schema)
   const rows = await query.read(`SELECT DISTINCT CONCAT(s.event_id, '') AS id
     FROM ${buildListedRowsSql(query, 'receipts', 'event_id, destination, at, outcome, replay_id, event_type', ids)}

@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { describeSummary } from '../../../src/operations/consumers/outcome-text.js'
 import { systemClock } from '../../../src/platform/system-clock.js'
+import { readKnownConsumers } from '../../../src/store/consumers/known-consumers.js'
+import { readOutcomes } from '../../../src/store/consumers/read-outcomes.js'
 import { readConsumerSummaries } from '../../../src/store/consumers/summaries.js'
 import { readTimePages } from '../../../src/store/consumers/time-pages.js'
 import { createQuery } from '../../../src/store/consumers/query.js'
@@ -58,6 +61,32 @@ describe("an event's state at a consumer", () => {
       })
     },
   )
+
+  test.each([
+    { time: 'before it is read', recordedAt: 0, statements: 2 },
+    { time: 'between the statements that read it', recordedAt: 3, statements: 4 },
+  ])('is handled if the consumer records it $time', async ({ recordedAt, statements }) => {
+    const [id = ''] = await deliver()
+    const consumers = await readKnownConsumers(rig.executor, 'outbox')
+    if (recordedAt === 0) {
+      await record(id)
+    }
+    let count = 0
+    const executor: SqlExecutor = {
+      serverVersion: () => rig.executor.serverVersion(),
+      async execute(statement) {
+        if (++count === recordedAt) {
+          await record(id)
+        }
+        return rig.executor.execute(statement)
+      },
+    }
+
+    const results = await readOutcomes(executor, 'outbox', consumers, [id])
+
+    expect(results.get(id)?.outcomes).toMatchObject([{ name: 'stock', state: 'handled' }])
+    expect(count).toBe(statements)
+  })
 
   test('is failing if only a marker says that it was partly handled', async () => {
     const [id] = await deliver()
