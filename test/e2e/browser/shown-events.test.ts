@@ -581,6 +581,21 @@ describe('a list', () => {
     expect(await copyWith(page, 'Copy command')).toMatch(/written-from=20\d\d-[^&]*Z&type=OrderPaid&type=OrderShipped/)
   })
 
+  test('shows a type that contains a comma in quotes, and keeps it whole when another type is added', async () => {
+    const qualifiedType = 'Shop.OrderPaid, Shop.Contracts'
+    const ids = [...(await rig.write(qualifiedType)), ...(await rig.write('OrderShipped'))]
+    await rig.write('Shop.OrderPaid')
+    await open(`#/events?type=${encodeURIComponent(qualifiedType)}`)
+    const field = page.getByLabel('Type', { exact: true })
+    const shownText = await field.inputValue()
+
+    await field.fill(`${shownText}, OrderShipped`)
+    await page.keyboard.press('Tab')
+
+    await expect.poll(readRowIds).toEqual(ids)
+    expect(shownText).toBe('"Shop.OrderPaid, Shop.Contracts"')
+  })
+
   test("of actions shows an action's batches as one entry that links to all of its events", async () => {
     const ids = await rig.write('OrderPlaced', null, 3)
     const filter = { writtenUntilMs: Date.now() + 1000 }
