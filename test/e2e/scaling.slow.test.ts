@@ -30,6 +30,11 @@ test('a killed relay is replaced before the next scheduled invocation', async ()
 
   await expect.poll(() => count('passes'), pollOptions).toBe(2)
   await expect.poll(() => hasLogged(/^helper (?=.*relay-restarted).*Runtime.ExitError/), pollOptions).toBe(true)
+
+  // The killed relay's last claim can still be waiting, and would lease the next test's events for five minutes.
+  const olderStatements = `SELECT FROM pg_stat_activity
+    WHERE state = 'active' AND backend_type = 'client backend' AND query_start < '${new Date().toISOString()}'`
+  await expect.poll(() => database.query(olderStatements), pollOptions).toEqual([])
 })
 
 test('a helper relay runs until a backlog drains, even if Lambda throttles the first attempt to start it', async () => {
