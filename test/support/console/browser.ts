@@ -26,5 +26,8 @@ export async function copyWith(scope: Page | Locator, buttonName: string): Promi
       .observe(document.body, { subtree: true, childList: true, characterData: true })
   }))`)
   await button.click()
-  return page.evaluate<string>('window.copied.then(() => navigator.clipboard.readText())')
+  const text = await page.evaluate<string>('window.copied.then(() => navigator.clipboard.readText())')
+
+  // A command has this placeholder until the overview has loaded, which can happen after the rest of the page.
+  return text.includes('<connection flags>') ? copyWith(scope, buttonName) : text
 }
