@@ -52,25 +52,22 @@ async function readPage(
   }
 
   // Most events have an outcome by now, so only the others need the slower check.
-  const unhandledIds = new Map<string, ReadonlySet<string>>()
-  const statelessIds = new Set<string>()
-  await Promise.all(
-    consumers.map(async (consumer) => {
-      const types = new Set<string | null>(consumer.types.map(({ eventType }) => eventType))
-      const isDeclared = (id: string) => deliveriesById.get(id)?.some((row) => types.has(textOrNull(row, 'event_type')))
-      const openIds = ids.filter((id) => isDeclared(id) === true && findOutcome(id, consumer.name) === null)
-
-      const found = await findUnhandled(executor, schema, consumer, openIds)
-      unhandledIds.set(consumer.name, found)
-      openIds.filter((id) => !found.has(id)).forEach((id) => statelessIds.add(id))
-    }),
-  )
+  const checkOpenEvents = async (consumer: KnownConsumer) => {
+    const openIds = ids.filter(
+      (id) => hasDeclaredType(consumer, deliveriesById.get(id) ?? []) && findOutcome(id, consumer.name) === null,
+    )
+    const unhandled = await findUnhandled(executor, schema, consumer, openIds)
+    return { name: consumer.name, unhandled, stateless: openIds.filter((id) => !unhandled.has(id)) }
+  }
+  const checks = await Promise.all(consumers.map(checkOpenEvents))
+  const unhandledIds = new Map(checks.map(({ name, unhandled }) => [name, unhandled]))
 
   // Read these again so that an event that was handled in between isn't left without a state.
-  if (statelessIds.size > 0) {
-    groupFacts(await readFacts(executor, schema, names, [...statelessIds])).forEach((facts, id) =>
-      factsById.set(id, facts),
-    )
+  const statelessIds = [...new Set(checks.flatMap(({ stateless }) => stateless))]
+  if (statelessIds.length > 0) {
+    for (const [id, facts] of groupFacts(await readFacts(executor, schema, names, statelessIds))) {
+      factsById.set(id, facts)
+    }
   }
 
   const resolveEvent = (id: string): EventOutcomes => ({
@@ -82,6 +79,10 @@ async function readPage(
     destinations: (deliveriesById.get(id) ?? []).map((row) => text(row, 'destination')),
   })
   return new Map(ids.map((id) => [id, resolveEvent(id)]))
+}
+
+function hasDeclaredType({ types }: KnownConsumer, deliveryRows: readonly SqlRow[]): boolean {
+  return deliveryRows.some((row) => types.some(({ eventType }) => eventType === textOrNull(row, 'event_type')))
 }
 
 /** Groups the rows by event ID and then by consumer. */
