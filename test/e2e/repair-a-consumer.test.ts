@@ -117,6 +117,32 @@ test('a discard lets a FIFO consumer resume in order, and a reopen lets it apply
   await expect.poll(() => effects).toEqual(['OrderPlaced bad'])
 })
 
+test('a replay applies an overtaken dead letter and the later events in order, and a retry repeats none', async () => {
+  const [list, replay] = commandsBelow(page, "## Apply a key's events again")
+  const [, , retry] = commandsBelow(page, '## Fix the cause and retry')
+  const names = ['OrderPlaced overtaken', 'OrderPlaced 7', 'OrderCancelled 7']
+  const brokenConsumer = await consume('packs', 'ordered', { fails: /overtaken/, maxReceiveCount: 1 })
+
+  // Publish the later events separately so that they don't use up their only attempt in the failing batch.
+  const ids = await publish(names[0]!)
+  await expect.poll(() => countMessages(brokenConsumer.deadLetterQueueUrl)).toBe('1')
+  ids.push(...(await publish(...names.slice(1))))
+  await expect.poll(() => brokenConsumer.effects).toEqual(names.slice(1))
+  await brokenConsumer.stop()
+  expect((await outbox(list, { consumer: 'packs', key: 'book' })).text).toMatch(new RegExp(`${ids[0]}.*packs: gave up`))
+
+  // This consumer subscribes to its destination, so the two have different names.
+  expect(await outbox(replay, { consumer: 'ordered', 'event ids': ids.join(' ') })).toMatchObject({ code: 0 })
+  await runRelay()
+  const { effects, deadLetterQueueUrl } = await consume('packs', 'ordered')
+  await expect.poll(() => effects).toEqual(names)
+
+  await expect.poll(() => outbox(retry, { consumer: 'packs' })).toMatchObject({ code: 0 })
+  await expect.poll(() => countMessages(deadLetterQueueUrl)).toBe('0')
+  await publish('OrderPlaced 8')
+  await expect.poll(() => effects).toEqual([...names, 'OrderPlaced 8'])
+})
+
 test.each(['bus', 'ordered'])("the manual's commands explain and empty the DLQ of a subscriber of %s", async (from) => {
   const [list, show, retry] = commandsBelow(page, '## Fix the cause and retry')
   const [receive, remove] = commandsBelow(page, '## Messages without an event')

@@ -41,6 +41,10 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: ['outbox retry --consumer "<consumer>" --reason "..."'],
   },
+  "operate/consumer-failures.md#Apply a key's events again": {
+    test: 'test/e2e/repair-a-consumer.test.ts',
+    commands: ['outbox replay --destination "<consumer>" --to "<consumer>" --id <event ids> --again --reason "..."'],
+  },
   'operate/consumer-failures.md#Discard an event': {
     test: 'test/e2e/repair-a-consumer.test.ts',
     commands: [
