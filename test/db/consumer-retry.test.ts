@@ -285,7 +285,7 @@ describe("a retry's queue", () => {
 
 describe('on a FIFO queue, a retry', () => {
   type Scenario = readonly [string, Parameters<typeof createConsumer>[0], (consumer: Consumer) => Promise<unknown>]
-  const OVERTAKEN = /later events with these keys have reached "\w+": a\. .*"A release broke a consumer"/
+  const OVERTAKEN = /later events with these keys have reached "\w+": a\. .*#fix-the-cause-and-retry/
   const behindTopic = { name: 'audit', types: ['Published'] }
 
   it.each<readonly [...Scenario, RegExp?]>([

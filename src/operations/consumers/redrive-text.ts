@@ -55,7 +55,7 @@ export function describeRefusal(
     case 'out-of-order':
       return {
         problem: `a retry could apply events out of order because later events with these keys have reached ${name}: ${formatExamples(refusal)}`,
-        fix: `To see a key's events, run outbox list ${formatFlag('--consumer', consumer)} --key <key>. If the consumer can apply them in any order, add --out-of-order. If the later events aren't handled yet, you can restore the order as described under "A release broke a consumer" in the runbook. Otherwise, correct the consumer's data and discard the earlier events`,
+        fix: `To see a key's events, run outbox list ${formatFlag('--consumer', consumer)} --key <key>. If the consumer can apply them in any order, add --out-of-order. Otherwise, choose a repair in docs/operate/consumer-failures.md#fix-the-cause-and-retry`,
       }
     case 'expired-events':
       return {
