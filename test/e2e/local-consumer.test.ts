@@ -322,6 +322,8 @@ describe('inbox pruning with retentionDays', () => {
     }
 
     const [plainHandler, pruningHandler] = [createHandler(), createHandler(30)]
+    // The database's first use makes an extra call to detect the engine.
+    await countCalls(createHandler(), 1)
     expect(await countCalls(pruningHandler, 1)).toBe((await countCalls(plainHandler, 1)) + 3)
     expect(await countCalls(pruningHandler, 100)).toBe((await countCalls(plainHandler, 1)) * 100 + 3)
     expect(() => createHandler(0)).toThrow('retentionDays must be an integer from 1 to 36500, not 0')
