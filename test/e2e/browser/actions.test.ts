@@ -128,6 +128,8 @@ test('clicking "Include them" in the Discard dialog adds scheduled events but no
 })
 
 test("the console shows times in UTC regardless of the browser's time zone", async () => {
+  await incident.query(`SELECT outbox.set_paused('bus', true, 'ann', 'upkeep', gen_random_uuid())`)
+  await incident.query(`SELECT outbox.set_paused('bus', false, 'ann', 'done', gen_random_uuid())`)
   const tab = await browser.newPage({ timezoneId: 'Asia/Kolkata' })
   onTestFinished(() => tab.close())
   await open('#/acts', tab)
