@@ -23,6 +23,8 @@ test.each(['missing', 'unavailable', 'throttled'] as const)(
   { timeout: 240_000 },
   async (condition) => {
     const stack = await startLocalStack({ port: 0, relays: 1, config })
+    // The relay is still starting, so its first check of the bus fails too.
+    stack.faults.set({ seed: 1, rules: [{ service: 'events', rate: 1, fault: faults[condition] }] })
     const client = new pg.Pool({ connectionString: stack.description.databaseUrl, max: 1 })
     const page = await browser.newPage()
     const write = (events: number) =>
@@ -49,7 +51,6 @@ test.each(['missing', 'unavailable', 'throttled'] as const)(
     const count = async (rows: string) => (await client.query(`SELECT FROM ${rows}`)).rowCount ?? 0
 
     // Build a backlog that has errors and is old enough for its alarm.
-    stack.faults.set({ seed: 1, rules: [{ service: 'events', rate: 1, fault: faults[condition] }] })
     await write(3000)
     await expect.poll(() => count('outbox.destinations WHERE failures > 0'), { timeout: 60_000 }).toBe(1)
     await page.goto(`${stack.description.endpoint}/_local/console/`)

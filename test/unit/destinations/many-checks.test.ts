@@ -1,9 +1,11 @@
-import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-eventbridge'
+import { DescribeEventBusCommand, EventBridgeClient, type PutEventsCommand } from '@aws-sdk/client-eventbridge'
 import { SQSClient } from '@aws-sdk/client-sqs'
-import { afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { relaySettings } from '../../../src/config/settings.js'
 import { createPublishers, loadConnect } from '../../../src/destinations/publishers.js'
 import { REFRESH_MS } from '../../../src/destinations/shared/destination-check.js'
+import { dispatcherRig } from '../../support/relay/dispatcher-rig.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 type Check = () => Promise<object>
@@ -36,7 +38,9 @@ function setUpRelay(script: readonly Check[], { count = 0, type = 'sqs', check =
   }
 
   const busResponse = (command: unknown) =>
-    command instanceof DescribeEventBusCommand ? respond(command.input.Name!) : Promise.resolve({ Entries: [] })
+    command instanceof DescribeEventBusCommand
+      ? respond(command.input.Name!)
+      : Promise.resolve({ Entries: (command as PutEventsCommand).input.Entries!.map(() => ({ EventId: 'id' })) })
   vi.spyOn(EventBridgeClient.prototype, 'send').mockImplementation(busResponse as never)
   vi.spyOn(SQSClient.prototype, 'send').mockImplementation((() => respond('queue')) as never)
 
@@ -67,7 +71,7 @@ function setUpRelay(script: readonly Check[], { count = 0, type = 'sqs', check =
     return { delayMs, sends: (await opened.get('orders')!.publish([])).kind === 'answered' }
   }
 
-  return { run, checked, telemetry }
+  return { run, checked, telemetry, publishers }
 }
 
 it('the relay checks at most six responsive destinations at a time, starting with EventBridge buses', async () => {
@@ -148,4 +152,53 @@ it('destination checks that were queued behind hanging checks start one per even
 
   expect(calls).toBe(99)
   expect(peak).toBe(1)
+})
+
+describe('a run that began while the bus was missing', () => {
+  const recreated: Check = () => Promise.resolve({})
+
+  async function startRun(script: readonly Check[], clock = new TestClock()) {
+    const { publishers, telemetry, checked } = setUpRelay([missing, ...script])
+    const realPublisher = (await publishers.open(telemetry, undefined)).get('orders')!
+    return { ...dispatcherRig(undefined, { realPublisher, clock }), checked }
+  }
+
+  it.each([
+    ['delivers after a resume if the bus exists again', [recreated], 0, '1 delivered'],
+    ['sends nothing after a resume if the bus is still missing', [missing], 0, '1 retry'],
+    ['sends nothing after a resume if the check fails', [unavailable], 0, '1 retry'],
+    ['does not check for a probe, which could reach a new bus before its rules exist', [], 1, '1 retry'],
+  ])('%s', async (_, script, openings, outcome) => {
+    const { dispatcher, claim, reported, checked } = await startRun(script)
+
+    claim([{}], { openings })
+    await dispatcher.waitForRequests()
+
+    expect(reported().outcomes).toEqual([outcome])
+    expect(checked).toHaveLength(1 + script.length)
+  })
+
+  it('checks once for concurrent and later requests', async () => {
+    const { dispatcher, claim, reported, checked } = await startRun([recreated])
+
+    claim(Array.from({ length: 60 }, () => ({})))
+    await dispatcher.waitForRequests()
+
+    expect(reported().outcomes.filter((outcome) => outcome.endsWith('delivered'))).toHaveLength(60)
+    expect(checked).toHaveLength(2)
+  })
+
+  it('does not send an event whose lease ran out during the check', async () => {
+    const clock = new TestClock()
+    const outlastsTheLease = () => {
+      clock.advance(500)
+      return recreated()
+    }
+    const { dispatcher, claim, reported } = await startRun([outlastsTheLease], clock)
+
+    claim([{}], { sendMs: 400 })
+    await dispatcher.waitForRequests()
+
+    expect(reported().outcomes).toEqual(['1 unsent'])
+  })
 })
