@@ -113,13 +113,15 @@ describe('a relay whose bus does not exist', () => {
     const { counted, missing } = await invokeRelay()
 
     expect(counted).toBe(1)
-    expect(missing[0]).toMatchObject({
-      level: 'ERROR',
-      message: 'A destination does not exist or belongs to another account',
-      destination: 'bus',
-      resource: 'bus',
-      accountExpected: '000000000000',
-    })
+    expect(missing).toMatchObject([
+      {
+        level: 'ERROR',
+        message: 'A destination does not exist or belongs to another account',
+        destination: 'bus',
+        resource: 'bus',
+        accountExpected: '000000000000',
+      },
+    ])
     expect(await countCalls('events.PutEvents')).toBe(0)
     expect(await clients.take('queue', 1)).toHaveLength(1)
     expect(await readStatus('Kept')).toEqual([
@@ -131,7 +133,7 @@ describe('a relay whose bus does not exist', () => {
 
   it('calls DescribeEventBus on every run until the bus exists, then delivers the pending event', async () => {
     const initialChecks = await countCalls('events.DescribeEventBus')
-    expect(await invokeRelay()).toMatchObject({ counted: 1 })
+    expect(await invokeRelay()).toMatchObject({ counted: 1, missing: [{ destination: 'bus' }] })
     const checksWhileMissing = await countCalls('events.DescribeEventBus')
     expect(checksWhileMissing).toBeGreaterThan(initialChecks)
 

@@ -1,4 +1,4 @@
-import { RETRY_AFTER } from '../../core/model/outcome.js'
+import { DESTINATION_RECREATED, RETRY_AFTER } from '../../core/model/outcome.js'
 import { plainCode } from '../../destinations/shared/fault-codes.js'
 import { type CountFormat, pluralize, truncateText } from '../../platform/text.js'
 import type { Contrast, Trait } from '../diagnostics/contrast.js'
@@ -36,6 +36,10 @@ const SERVER_ERROR_CODES = new Set([
 
 export function explainOutage(diagnostic: DiagnosticWithCause<'destination-down'>, format: CountFormat): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
+  if (heals && error.code === DESTINATION_RECREATED) {
+    return { evidence: [], advice: 'if its consumers are not subscribed yet, pause it until they are' }
+  }
+
   const failing = rejectsAll ? 'it is reachable but rejects every request' : 'it is down and not accepting requests'
   const symptom = isMissing(error) ? 'it cannot be found' : failing
   const state =

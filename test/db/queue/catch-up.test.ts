@@ -83,6 +83,26 @@ describe('a destination whose events were rejected two minutes ago', () => {
     expect(brokenAgain).toMatch(/ResourceNotFoundException at "a"[^]*Action required/)
   })
 
+  test.each(['retrying events', 'backing off'])(
+    'requires no action if it has been recreated and the relay is %s',
+    async (state) => {
+      await rejectEvents()
+      await recoveries['a pause']()
+      await rig.settle('a', await rig.claim('a'), { ...missing, errorCode: 'DestinationRecreated', error: 'it exists' })
+      await rig.query(`UPDATE outbox.queue SET due_at = ${secondsAgo(3600)}`)
+      if (state === 'backing off') {
+        await rig.query(`UPDATE outbox.destinations
+        SET failures = 1, paused_until = ${secondsAgo(-30)}, error_code = 'DestinationRecreated', error = 'it exists'
+        WHERE name = 'a'`)
+      }
+
+      const { out } = await outbox('status')
+
+      expect(out).toContain('DestinationRecreated at "a"')
+      expect(out).not.toContain('Action required')
+    },
+  )
+
   test('has not had an outage if it kept accepting other events', async () => {
     await rejectEvents()
     await rig.settle('a', await rig.claim('a', { maxRows: 1 }), delivered)

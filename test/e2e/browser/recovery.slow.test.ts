@@ -66,7 +66,7 @@ test.each(['missing', 'unavailable', 'throttled'] as const)(
     await expect.poll(() => count('outbox.leases WHERE cardinality(events) > 0'), { timeout: 60_000 }).toBe(0)
     stack.faults.set({ seed: 1, rules: [{ service: 'events', rate: 1, fault: { kind: 'latency', ms: 300 } }] })
     await change('Resume')
-    await page.getByText('"bus" is catching up after a pause').waitFor()
+    await page.getByText(/"bus" is catching up after a pause|DestinationRecreated at "bus"/).waitFor()
     while ((await count("outbox.queue WHERE due_at < now() - interval '10 minutes'")) > 0) {
       expect(await readCards()).not.toContain('action required')
       await page.waitForTimeout(1000)

@@ -1,11 +1,9 @@
-import { DescribeEventBusCommand, EventBridgeClient, type PutEventsCommand } from '@aws-sdk/client-eventbridge'
+import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-eventbridge'
 import { SQSClient } from '@aws-sdk/client-sqs'
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { relaySettings } from '../../../src/config/settings.js'
 import { createPublishers, loadConnect } from '../../../src/destinations/publishers.js'
 import { REFRESH_MS } from '../../../src/destinations/shared/destination-check.js'
-import { dispatcherRig } from '../../support/relay/dispatcher-rig.js'
-import { TestClock } from '../../support/relay/test-clock.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 type Check = () => Promise<object>
@@ -31,16 +29,20 @@ afterEach(() => {
  */
 function setUpRelay(script: readonly Check[], { count = 0, type = 'sqs', check = exists } = {}) {
   const checked: string[] = []
+  const checkDuringRun = vi.fn<Check>(missing)
+  let isOpening = false
   const respond = (name: string) => {
+    if (!isOpening) {
+      return checkDuringRun()
+    }
+
     const next = name === 'orders' ? script[checked.filter((earlier) => earlier === name).length]! : check
     checked.push(name)
     return next()
   }
 
   const busResponse = (command: unknown) =>
-    command instanceof DescribeEventBusCommand
-      ? respond(command.input.Name!)
-      : Promise.resolve({ Entries: (command as PutEventsCommand).input.Entries!.map(() => ({ EventId: 'id' })) })
+    command instanceof DescribeEventBusCommand ? respond(command.input.Name!) : Promise.resolve({ Entries: [] })
   vi.spyOn(EventBridgeClient.prototype, 'send').mockImplementation(busResponse as never)
   vi.spyOn(SQSClient.prototype, 'send').mockImplementation((() => respond('queue')) as never)
 
@@ -60,18 +62,25 @@ function setUpRelay(script: readonly Check[], { count = 0, type = 'sqs', check =
   const publishers = createPublishers({ destinations, source: 'shop', requestTimeoutMs: 5000 })
   const telemetry = new RecordingTelemetry()
 
-  async function run() {
+  async function open() {
+    isOpening = true
     const startedMs = performance.now()
     const opening = publishers
-      .open(telemetry, undefined)
+      .open(telemetry, '111111111111')
       .then((opened) => ({ opened, delayMs: performance.now() - startedMs }))
     await vi.dynamicImportSettled()
     await vi.advanceTimersByTimeAsync(2 * REFRESH_MS)
     const { opened, delayMs } = await opening
-    return { delayMs, sends: (await opened.get('orders')!.publish([])).kind === 'answered' }
+    isOpening = false
+    return { delayMs, publisher: opened.get('orders')! }
   }
 
-  return { run, checked, telemetry, publishers }
+  async function run() {
+    const { delayMs, publisher } = await open()
+    return { delayMs, sends: (await publisher.publish([])).kind === 'answered' }
+  }
+
+  return { open, run, checked, checkDuringRun, telemetry }
 }
 
 it('the relay checks at most six responsive destinations at a time, starting with EventBridge buses', async () => {
@@ -155,50 +164,33 @@ it('destination checks that were queued behind hanging checks start one per even
 })
 
 describe('a run that began while the bus was missing', () => {
-  const recreated: Check = () => Promise.resolve({})
-
-  async function startRun(script: readonly Check[], clock = new TestClock()) {
-    const { publishers, telemetry, checked } = setUpRelay([missing, ...script])
-    const realPublisher = (await publishers.open(telemetry, undefined)).get('orders')!
-    return { ...dispatcherRig(undefined, { realPublisher, clock }), checked }
-  }
+  const existsIn = (account: string) => () =>
+    Promise.resolve({ Arn: `arn:aws:events:us-east-1:${account}:event-bus/orders` })
 
   it.each([
-    ['delivers after a resume if the bus exists again', [recreated], 0, '1 delivered'],
-    ['sends nothing after a resume if the bus is still missing', [missing], 0, '1 retry'],
-    ['sends nothing after a resume if the check fails', [unavailable], 0, '1 retry'],
-    ['does not check for a probe, which could reach a new bus before its rules exist', [], 1, '1 retry'],
-  ])('%s', async (_, script, openings, outcome) => {
-    const { dispatcher, claim, reported, checked } = await startRun(script)
+    ['finds the bus', existsIn('111111111111'), 'DestinationRecreated'],
+    ['finds a bus in another account', existsIn('222222222222'), 'DestinationMissing'],
+    ['finds no bus', missing, 'DestinationMissing'],
+    ['is denied', failWith('AccessDeniedException'), 'DestinationMissing'],
+  ])('sends nothing, and leaves the decision to the next run, if a later check %s', async (_, check, code) => {
+    const { open, run, checkDuringRun, telemetry } = setUpRelay([missing, unavailable])
+    const { publisher } = await open()
+    checkDuringRun.mockImplementation(check)
 
-    claim([{}], { openings })
-    await dispatcher.waitForRequests()
-
-    expect(reported().outcomes).toEqual([outcome])
-    expect(checked).toHaveLength(1 + script.length)
+    expect(await publisher.publish([])).toMatchObject({ kind: 'destination-fault', code })
+    expect(await run()).toMatchObject({ sends: false })
+    expect(telemetry.logged('destination-missing')).toHaveLength(1)
   })
 
-  it('checks once for concurrent and later requests', async () => {
-    const { dispatcher, claim, reported, checked } = await startRun([recreated])
+  it('shares a check between concurrent requests, and stops checking once it has found the bus', async () => {
+    const { open, checkDuringRun } = setUpRelay([missing])
+    const { publisher } = await open()
 
-    claim(Array.from({ length: 60 }, () => ({})))
-    await dispatcher.waitForRequests()
+    await Promise.all([publisher.publish([]), publisher.publish([])])
+    checkDuringRun.mockImplementation(existsIn('111111111111'))
+    await publisher.publish([])
+    await publisher.publish([])
 
-    expect(reported().outcomes.filter((outcome) => outcome.endsWith('delivered'))).toHaveLength(60)
-    expect(checked).toHaveLength(2)
-  })
-
-  it('does not send an event whose lease ran out during the check', async () => {
-    const clock = new TestClock()
-    const outlastsTheLease = () => {
-      clock.advance(500)
-      return recreated()
-    }
-    const { dispatcher, claim, reported } = await startRun([outlastsTheLease], clock)
-
-    claim([{}], { sendMs: 400 })
-    await dispatcher.waitForRequests()
-
-    expect(reported().outcomes).toEqual(['1 unsent'])
+    expect(checkDuringRun).toHaveBeenCalledTimes(2)
   })
 })
