@@ -37,7 +37,7 @@ const SERVER_ERROR_CODES = new Set([
 export function explainOutage(diagnostic: DiagnosticWithCause<'destination-down'>, format: CountFormat): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
   if (heals && error.code === DESTINATION_RECREATED) {
-    return { evidence: [], advice: 'if its consumers are not subscribed yet, pause it until they are' }
+    return { evidence: describeLoss(error), advice: 'if its consumers are not subscribed yet, pause it until they are' }
   }
 
   const failing = rejectsAll ? 'it is reachable but rejects every request' : 'it is down and not accepting requests'

@@ -100,6 +100,11 @@ describe('a destination whose events were rejected two minutes ago', () => {
 
       expect(out).toContain('DestinationRecreated at "a"')
       expect(out).not.toContain('Action required')
+      expect(out).toContain('replay the events')
+
+      await outbox('pause', 'a', '--reason', 'test')
+
+      expect((await outbox('status')).out).toContain('Subscribe its consumers before you resume it')
     },
   )
 
