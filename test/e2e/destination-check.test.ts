@@ -132,10 +132,16 @@ describe('a relay whose bus does not exist', () => {
   })
 
   it('calls DescribeEventBus on every run until the bus exists, then delivers the pending event', async () => {
+    const countAttempts = async () => {
+      const { records } = await clients.execute("SELECT attempts FROM outbox.status WHERE event_type = 'Kept'")
+      return records![0]![0]!.longValue!
+    }
     const initialChecks = await countCalls('events.DescribeEventBus')
+    const initialAttempts = await countAttempts()
     expect(await invokeRelay()).toMatchObject({ counted: 1, missing: [{ destination: 'bus' }] })
     const checksWhileMissing = await countCalls('events.DescribeEventBus')
-    expect(checksWhileMissing).toBeGreaterThan(initialChecks)
+    // The relay checks at the start of the run, and again for each attempt.
+    expect(checksWhileMissing).toBe(initialChecks + 1 + (await countAttempts()) - initialAttempts)
 
     await createBus()
     await expect

@@ -24,6 +24,8 @@ const fixesIfOthersAccepted: typeof fixes = {
   other: 'fix the problem that causes the destination to reject these events',
 }
 
+const RECREATED_ADVICE = 'if its consumers are not subscribed yet, pause it until they are'
+
 /** The codes of AWS's server errors, in the form returned by `plainCode`. */
 const SERVER_ERROR_CODES = new Set([
   'Internal',
@@ -36,8 +38,8 @@ const SERVER_ERROR_CODES = new Set([
 
 export function explainOutage(diagnostic: DiagnosticWithCause<'destination-down'>, format: CountFormat): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
-  if (heals && error.code === DESTINATION_RECREATED) {
-    return { evidence: describeLoss(error), advice: 'if its consumers are not subscribed yet, pause it until they are' }
+  if (error.code === DESTINATION_RECREATED) {
+    return { evidence: describeLoss(error), advice: RECREATED_ADVICE }
   }
 
   const failing = rejectsAll ? 'it is reachable but rejects every request' : 'it is down and not accepting requests'
@@ -74,6 +76,10 @@ export function explainPausedAfterError(
   error: DeliveryError,
   { needsSubscribers }: { readonly needsSubscribers: boolean },
 ): { readonly evidence: readonly string[]; readonly advice: string } {
+  if (error.code === DESTINATION_RECREATED) {
+    return { evidence: describeLoss(error), advice: 'subscribe its consumers before you resume it' }
+  }
+
   const fix = `if the problem is not fixed yet, ${error.advice ?? fixes[error.kind]}`
   const resume = needsSubscribers
     ? 'Subscribe its consumers before you resume it, or they will not receive its events'
@@ -95,7 +101,7 @@ export function explainRetrying(
 
   const { evidence, advice } = explainRejections(diagnostic, `${summary} due for ${age}`, format)
   if (heals) {
-    return { evidence, advice: 'the relays keep retrying' }
+    return { evidence, advice: error.code === DESTINATION_RECREATED ? RECREATED_ADVICE : 'the relays keep retrying' }
   }
 
   // Qualify the advice because the problem may be over. In a large backlog, events keep their last error until they're

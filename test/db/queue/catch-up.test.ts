@@ -101,10 +101,13 @@ describe('a destination whose events were rejected two minutes ago', () => {
       expect(out).toContain('DestinationRecreated at "a"')
       expect(out).not.toContain('Action required')
       expect(out).toContain('replay the events')
+      expect(out).toContain('pause it until they are')
 
       await outbox('pause', 'a', '--reason', 'test')
+      const { out: paused } = await outbox('status')
 
-      expect((await outbox('status')).out).toContain('Subscribe its consumers before you resume it')
+      expect(paused).toMatch(/subscribe its consumers before you resume it/i)
+      expect(paused).not.toContain('create it again')
     },
   )
 

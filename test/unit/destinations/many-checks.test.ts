@@ -2,6 +2,8 @@ import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-even
 import { SQSClient } from '@aws-sdk/client-sqs'
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { relaySettings } from '../../../src/config/settings.js'
+import type { DestinationFault } from '../../../src/core/model/outcome.js'
+import { decide } from '../../../src/core/model/retry-policy.js'
 import { createPublishers, loadConnect } from '../../../src/destinations/publishers.js'
 import { REFRESH_MS } from '../../../src/destinations/shared/destination-check.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
@@ -180,6 +182,18 @@ describe('a run that began while the bus was missing', () => {
     expect(await publisher.publish([])).toMatchObject({ kind: 'destination-fault', code })
     expect(await run()).toMatchObject({ sends: false })
     expect(telemetry.logged('destination-missing')).toHaveLength(1)
+  })
+
+  it('never counts an attempt once it has found the bus, even if another relay is delivering', async () => {
+    const { open, checkDuringRun } = setUpRelay([missing])
+    const { publisher } = await open()
+    checkDuringRun.mockImplementation(existsIn('111111111111'))
+
+    const result = (await publisher.publish([])) as DestinationFault
+    const policy = { maxAttempts: 1, baseMs: 500, capMs: 60_000 }
+    const outcome = decide(result, { attempts: 0, countedAttempts: 0 }, true, policy, { next: () => 0 })
+
+    expect(outcome).toMatchObject({ kind: 'retry', charge: false, errorCode: 'DestinationRecreated' })
   })
 
   it('shares a check between concurrent requests, and stops checking once it has found the bus', async () => {
