@@ -1,4 +1,4 @@
-// The changes to what a plan stores or throws that we made on purpose since one release. Each needs an upgrade step.
+// The changes to what a plan stores or throws that we made on purpose since one release. Each is in the changelog.
 // After the next release, empty the list and update `RELEASE`.
 import type { ReleasedCommit } from '../../upgrade/support/releases.js'
 import { isOverlapping } from './plans.js'
@@ -21,6 +21,9 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
 
   "Knex's manual commit() throws its error after a failed write": (calls) =>
     calls[0]?.driver.name === 'Knex' && calls[0].plan.isManual && hasFailedWrite(calls),
+
+  "a later request can't commit a failed write's transaction if query_timeout dropped its rollback": (calls) =>
+    calls.some(({ lockWait }) => lockWait?.timedOutSql.includes('ROLLBACK')) && hasFailedWrite(calls),
 }
 
 /** Includes the writes that the caller rolled back to a savepoint. */
