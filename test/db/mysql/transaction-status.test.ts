@@ -1,5 +1,7 @@
 import { createConnection, type Connection } from 'mysql2/promise'
-import { afterAll, beforeEach, expect, test, vi } from 'vitest'
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { containDeadlocks } from '../../../src/client/drivers/connections/mysql2-status.js'
+import { isRollbackQueued } from '../../../src/client/drivers/connections/queued-rollback.js'
 import { createOutbox } from '../../../src/client/drivers/mysql2.js'
 import { startMysqlServiceDatabase } from '../../support/database/mysql.js'
 
@@ -46,12 +48,29 @@ test('outbox.write throws if an unawaited commit is in progress on the mysql2 co
   await Promise.all([tx.commit(), expectWriteRejected()])
 })
 
-test('outbox.write throws if a deadlock has rolled back the mysql2 transaction', async () => {
+async function startLargerTransaction(): Promise<void> {
   await other.beginTransaction()
   // InnoDB rolls back the transaction that has written less.
   for (const key of ['a', 'b', 'c', 'second']) {
     await write(other, key)
   }
+}
+
+test("the inbox's rollback after a deadlock isn't mistaken for the caller's", async () => {
+  onTestFinished(containDeadlocks(tx))
+  await startLargerTransaction()
+
+  const insert = `INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', 'second', '{}')`
+  const [afterDeadlock] = await Promise.all([
+    tx.query(insert).catch((error: unknown) => ({ error, isRollingBack: isRollbackQueued(tx) })),
+    write(other, 'first'),
+  ])
+
+  expect(afterDeadlock).toMatchObject({ error: { code: 'ER_LOCK_DEADLOCK' }, isRollingBack: false })
+})
+
+test('outbox.write throws if a deadlock has rolled back the mysql2 transaction', async () => {
+  await startLargerTransaction()
   const outcomes = await Promise.allSettled([write(tx, 'second'), write(other, 'first')])
   expect(outcomes).toMatchObject([{ reason: { code: 'ER_LOCK_DEADLOCK' } }, { status: 'fulfilled' }])
 

@@ -1,4 +1,5 @@
 import type { Connection, ResultSetHeader } from 'mysql2/promise'
+import { ignoreOwnRollback } from './queued-rollback.js'
 
 /** The server reports these status flags in every OK packet. */
 export const IN_TRANSACTION = 1
@@ -18,7 +19,7 @@ interface InnerConnection {
   /** The queued commands. */
   readonly _commands?: { peekBack(): unknown; pop(): unknown; unshift(command: unknown): unknown }
   handlePacket(packet?: Packet): void
-  query(sql: string, done: () => void): unknown
+  query(sql: string, done: () => void): object
 }
 
 interface Packet {
@@ -99,6 +100,7 @@ export function containDeadlocks(connection: object): () => void {
     if (queuedCommands !== undefined && queuedCommands.peekBack() === command) {
       queuedCommands.unshift(queuedCommands.pop())
     }
+    ignoreOwnRollback(command)
   }
 
   return () => (errors.onDeadlock = undefined)
