@@ -48,6 +48,8 @@ test('outbox.write throws if an unawaited commit is in progress on the mysql2 co
   await Promise.all([tx.commit(), expectWriteRejected()])
 })
 
+const INSERT_SECOND = `INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', 'second', '{}')`
+
 async function startLargerTransaction(): Promise<void> {
   await other.beginTransaction()
   // InnoDB rolls back the transaction that has written less.
@@ -60,13 +62,24 @@ test("the inbox's rollback after a deadlock isn't mistaken for the caller's", as
   onTestFinished(containDeadlocks(tx))
   await startLargerTransaction()
 
-  const insert = `INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', 'second', '{}')`
   const [afterDeadlock] = await Promise.all([
-    tx.query(insert).catch((error: unknown) => ({ error, isRollingBack: isRollbackQueued(tx) })),
+    tx.query(INSERT_SECOND).catch((error: unknown) => ({ error, isRollingBack: isRollbackQueued(tx) })),
     write(other, 'first'),
   ])
 
   expect(afterDeadlock).toMatchObject({ error: { code: 'ER_LOCK_DEADLOCK' }, isRollingBack: false })
+})
+
+test('a deadlock is reported if the connection is already closing', async () => {
+  const closing = await open()
+  await closing.beginTransaction()
+  await write(closing, 'closing')
+  containDeadlocks(closing)
+  await startLargerTransaction()
+
+  const outcomes = await Promise.allSettled([closing.query(INSERT_SECOND), closing.end(), write(other, 'closing')])
+
+  expect(outcomes[0]).toMatchObject({ reason: { code: 'ER_LOCK_DEADLOCK' } })
 })
 
 test('outbox.write throws if a deadlock has rolled back the mysql2 transaction', async () => {

@@ -19,7 +19,8 @@ interface InnerConnection {
   /** The queued commands. */
   readonly _commands?: { peekBack(): unknown; pop(): unknown; unshift(command: unknown): unknown }
   handlePacket(packet?: Packet): void
-  query(sql: string, done: () => void): object
+  /** Returns the command. Older versions return undefined if the connection is closing. */
+  query(sql: string, done: () => void): object | undefined
 }
 
 interface Packet {
@@ -94,6 +95,9 @@ export function containDeadlocks(connection: object): () => void {
   const errors = errorCounts.get(inner) ?? countErrors(inner)
   errors.onDeadlock = () => {
     const command = inner.query('ROLLBACK AND CHAIN', () => undefined)
+    if (command === undefined) {
+      return
+    }
 
     // Move the rollback ahead of any queued statements, for example from `Promise.all`.
     const queuedCommands = inner._commands
