@@ -13,7 +13,6 @@ let page: Page
 beforeAll(async () => {
   ;[incident, browser] = await Promise.all([startIncident(), startBrowser()])
   page = await browser.newPage({ permissions: ['clipboard-read', 'clipboard-write'] })
-  page.setDefaultTimeout(15_000)
 })
 
 afterAll(async () => {

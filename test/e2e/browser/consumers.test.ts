@@ -39,7 +39,6 @@ let page: Page
 beforeEach(async () => {
   applied.length = 0
   page = await (await browser.newContext()).newPage()
-  page.setDefaultTimeout(30_000)
 })
 afterEach(() => page.context().close())
 
@@ -68,11 +67,11 @@ async function publish(...labels: string[]): Promise<void> {
   const unsettled = `outbox.events e
     WHERE NOT EXISTS (SELECT FROM outbox.consumer_failures f WHERE f.event_id = e.id AND f.gave_up)
       AND NOT EXISTS (SELECT FROM outbox.inbox_events i WHERE i.event_id = e.id::text)`
-  await expect.poll(() => count(unsettled), { timeout: 60_000 }).toBe(0)
+  await expect.poll(() => count(unsettled)).toBe(0)
 
   const readQueues = async () =>
     (await consolePage(consoleUrl).call('previewConsumerRetry', { consumer: 'stock' })).answer
-  await expect.poll(readQueues, { timeout: 60_000 }).toMatchObject({ deadLetters: errors.size })
+  await expect.poll(readQueues).toMatchObject({ deadLetters: errors.size })
 }
 
 async function confirm(label: string): Promise<void> {
@@ -118,8 +117,8 @@ test('an operator finds the cause of failures, discards one group and retries th
   await click('Retry all dead letters')
   await confirm('Retry 3 dead letters')
   await expectVisible('3 dead letters moved to the queue of "stock".')
-  await expect.poll(() => applied, { timeout: 30_000 }).toEqual(['d1', 'c1'])
-  await expect.poll(() => count("outbox.inbox_events WHERE replay_id = ''"), { timeout: 30_000 }).toBe(4)
+  await expect.poll(() => applied).toEqual(['d1', 'c1'])
+  await expect.poll(() => count("outbox.inbox_events WHERE replay_id = ''")).toBe(4)
   await click('Done')
   await page.getByRole('article', { name: 'stock' }).getByText('No failures').waitFor()
 
@@ -150,7 +149,7 @@ test('a retry that would reorder a key needs to be accepted, and an event can be
 
   await page.getByLabel('Apply these events out of order').check()
   await submit.click()
-  await expect.poll(() => applied, { timeout: 30_000 }).toEqual(['k2', 'k1'])
+  await expect.poll(() => applied).toEqual(['k2', 'k1'])
 })
 
 test('a declared consumer that records nothing requires action, and its card links to the waiting events', async () => {

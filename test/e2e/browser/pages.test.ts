@@ -22,7 +22,6 @@ afterEach(() => Promise.all(browser.contexts().map((context) => context.close())
 
 const open = async (hash: string, options: BrowserContextOptions = {}): Promise<Page> => {
   const page = await (await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options })).newPage()
-  page.setDefaultTimeout(15_000)
   await page.goto(consoleUrl + hash)
   return page
 }
@@ -152,6 +151,7 @@ describe("the console's pages", () => {
       await expectVisible(page, text)
       await expectVisible(page, `${message}; ${attempts}`)
       expect(await page.locator('main').innerText(), hash).not.toContain(`${attempts}; last error`)
+      await page.close()
     }
   })
 

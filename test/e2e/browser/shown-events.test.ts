@@ -41,7 +41,6 @@ beforeEach(async () => {
   intercept = null
   await rig.clear(['a', 'b', LONG_NAME], [{ eventType: 'Order*', to: 'a' }])
   page = await browser.newPage({ storageState, permissions: ['clipboard-read', 'clipboard-write'] })
-  page.setDefaultTimeout(60_000)
 })
 afterEach(() => page.close())
 

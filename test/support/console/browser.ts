@@ -2,9 +2,14 @@ import axe from 'axe-core'
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core'
 import { chromiumPath } from './chromium.js'
 
-export const startBrowser = (): Promise<Browser> =>
+/** Alongside other CI stages, the browser and the server get only a fraction of a core. */
+const TIMEOUT_MS = 60_000
+
+export async function startBrowser(): Promise<Browser> {
   // The sandbox doesn't work as root. Disabling it is safe because the tests open only the console.
-  chromium.launch({ executablePath: chromiumPath, args: ['--no-sandbox'] })
+  const browser = await chromium.launch({ executablePath: chromiumPath, args: ['--no-sandbox'] })
+  return browser.on('context', (context) => context.setDefaultTimeout(TIMEOUT_MS))
+}
 
 /** Returns the rule and element for each accessibility violation on the page. */
 export async function accessibilityErrors(page: Page): Promise<readonly string[]> {
