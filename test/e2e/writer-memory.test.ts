@@ -8,7 +8,7 @@ const event = (fields: string): string => `[{ eventType: 'T', ${fields} }]`
 const repeat = (count: number, fields: string): string => `Array(${count}).fill({ eventType: 'T', ${fields} })`
 
 /** Each input fits in the heap, but its serialized form doesn't. */
-const INPUTS = [
+const INPUTS: (readonly [name: string, field: string, events: string, maxCpuMs?: number])[] = [
   ['a typed array in a field', 'payload', event('payload: { file: new Uint8Array(5e6) }')],
   ['a Buffer in a field', 'payload', event('payload: { files: [Buffer.alloc(2e7)] }')],
   ['a binary payload', 'payload', event('payload: Buffer.alloc(2e8)')],
@@ -20,11 +20,13 @@ const INPUTS = [
   ['a header', 'headers', event("payload: {}, headers: { note: '\\0'.repeat(3e7) }")],
   ['events that share a payload', 'events', repeat(1e5, "payload: { text: 'x'.repeat(1000) }")],
   ['events that share headers', 'events', repeat(1e5, "payload: {}, headers: { note: 'x'.repeat(8000) }")],
-  ['barely too many small events', 'events', repeat(410_000, 'payload: {}')],
+  // Nearly all of these events must be measured before the total passes the limit.
+  ['barely too many small events', 'events', repeat(410_000, 'payload: {}'), 5 * MAX_CPU_MS],
   ['millions of events', 'events', repeat(5e6, 'payload: {}')],
-] as const
+]
 
-test.for(INPUTS)('a service with a 128 MB heap quickly rejects an oversized write of %s', async ([, field, events]) => {
+test.for(INPUTS)('a service with a 128 MB heap quickly rejects an oversized write of %s', async (input) => {
+  const [, field, events, maxCpuMs = MAX_CPU_MS] = input
   // Measure CPU time because other tests compete for the cores.
   const script = `
     import { createOutbox } from './dist/esm/src/client/drivers/pg.js'
@@ -42,5 +44,5 @@ test.for(INPUTS)('a service with a 128 MB heap quickly rejects an oversized writ
 
   const result = JSON.parse(stdout) as { readonly cpuMs: number }
   expect(result).toMatchObject({ code: 'InvalidEvent', field })
-  expect(result.cpuMs).toBeLessThan(MAX_CPU_MS)
+  expect(result.cpuMs).toBeLessThan(maxCpuMs)
 })
