@@ -70,16 +70,23 @@ test("the inbox's rollback after a deadlock isn't mistaken for the caller's", as
   expect(afterDeadlock).toMatchObject({ error: { code: 'ER_LOCK_DEADLOCK' }, isRollingBack: false })
 })
 
-test('a deadlock is reported if the connection is already closing', async () => {
+test("a statement that is queued behind a deadlock doesn't autocommit if the connection is closing", async () => {
   const closing = await open()
   await closing.beginTransaction()
   await write(closing, 'closing')
   containDeadlocks(closing)
   await startLargerTransaction()
 
-  const outcomes = await Promise.allSettled([closing.query(INSERT_SECOND), closing.end(), write(other, 'closing')])
+  const outcomes = await Promise.allSettled([
+    closing.query(INSERT_SECOND),
+    closing.query(`INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', 'queued', '{}')`),
+    closing.end(),
+    write(other, 'closing'),
+  ])
 
-  expect(outcomes[0]).toMatchObject({ reason: { code: 'ER_LOCK_DEADLOCK' } })
+  const fulfilled = { status: 'fulfilled' }
+  expect(outcomes).toMatchObject([{ reason: { code: 'ER_LOCK_DEADLOCK' } }, fulfilled, fulfilled, fulfilled])
+  expect(await asRoot.query(`SELECT id FROM outbox.events WHERE ordering_key = 'queued'`)).toEqual([])
 })
 
 test('outbox.write throws if a deadlock has rolled back the mysql2 transaction', async () => {

@@ -43,9 +43,9 @@ async function checkMysql2Connection(connection) {
   expectMembers('mysql2', connection, {
     '_command.sql': is('SELECT 1'),
     '_command.onResult': 'function',
-    _commands: (queue) => queue?.peekAt(-1).sql === 'SELECT missing' && queue.peekBack() === queue.peekAt(-1),
-    '_commands.pop': 'function',
+    _commands: (queue) => queue?.peekAt(-1).sql === 'SELECT missing',
     '_commands.unshift': 'function',
+    addCommand: 'function',
     handlePacket: 'function',
     'stream.destroy': 'function',
   })

@@ -17,10 +17,12 @@ interface InnerConnection {
   /** The command that is running, if any. */
   readonly _command: unknown
   /** The queued commands. */
-  readonly _commands?: { peekBack(): unknown; pop(): unknown; unshift(command: unknown): unknown }
+  readonly _commands?: { unshift(command: object): unknown }
+  /** Whether the connection has sent its last command. */
+  readonly _closing?: boolean
+  addCommand: (command: object) => void
   handlePacket(packet?: Packet): void
-  /** Returns the command. Older versions return undefined if the connection is closing. */
-  query(sql: string, done: () => void): object | undefined
+  query(sql: string, done: () => void): unknown
 }
 
 interface Packet {
@@ -93,21 +95,32 @@ export function containDeadlocks(connection: object): () => void {
   }
 
   const errors = errorCounts.get(inner) ?? countErrors(inner)
-  errors.onDeadlock = () => {
-    const command = inner.query('ROLLBACK AND CHAIN', () => undefined)
-    if (command === undefined) {
-      return
-    }
-
-    // Move the rollback ahead of any queued statements, for example from `Promise.all`.
-    const queuedCommands = inner._commands
-    if (queuedCommands !== undefined && queuedCommands.peekBack() === command) {
-      queuedCommands.unshift(queuedCommands.pop())
-    }
-    ignoreOwnRollback(command)
-  }
+  errors.onDeadlock = () => rollBackFirst(inner)
 
   return () => (errors.onDeadlock = undefined)
+}
+
+/**
+ * Queues a rollback ahead of any waiting statements, for example from `Promise.all`. After `end()`, mysql2 still sends
+ * those statements but its own `addCommand` refuses new ones.
+ */
+function rollBackFirst(inner: InnerConnection): void {
+  const { addCommand, _commands: queue, _closing: isClosed } = inner
+  if (isClosed === true) {
+    return
+  }
+
+  if (queue !== undefined) {
+    inner.addCommand = (command) => {
+      queue.unshift(command)
+      ignoreOwnRollback(command)
+    }
+  }
+  try {
+    inner.query('ROLLBACK AND CHAIN', () => undefined)
+  } finally {
+    inner.addCommand = addCommand
+  }
 }
 
 /** Returns undefined if this version of mysql2 doesn't have the required members. */
