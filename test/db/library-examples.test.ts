@@ -184,39 +184,6 @@ test.runIf(isMysql).for(selectDrivers('/data-api', 'Kysely'))(
   },
 )
 
-test.runIf(isMysql).for(selectDrivers('mysql2', 'Drizzle'))(
-  "a statement queued behind a deadlocked statement isn't autocommitted, with $name",
-  async (driver) => {
-    const id = ++lastId
-    const handled = driver.inbox.handle(`message/${id}`, (tx) =>
-      database.fail('deadlock', async (sql) => {
-        const results = await Promise.allSettled([driver.send(tx, sql), driver.send(tx, insertRow(id))])
-        return results.map(({ status }) => status)
-      }),
-    )
-
-    await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
-    expect(await database.storedBy(id)).toEqual([])
-  },
-)
-
-test.runIf(isMysql).for(selectDrivers('mysql2', 'Drizzle'))(
-  "no statement commits after Aurora's transaction timeout, with $name",
-  async (driver) => {
-    const id = ++lastId
-    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
-      // Only Aurora has this timeout, so imitate its rollback and its error.
-      await driver.send(tx, 'ROLLBACK')
-      await driver
-        .send(tx, "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 63952")
-        .catch(() => driver.send(tx, insertRow(id)))
-    })
-
-    await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
-    expect(await database.storedBy(id)).toEqual([])
-  },
-)
-
 test.runIf(isMysql)('no statement commits after a deadlock in a mysql2 version without serverStatus', async () => {
   const id = ++lastId
   const pool = mysql.createPool(database.url)

@@ -1,5 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { PlanDatabase } from '../support/library/database.js'
+import { containsDeadlocks } from '../support/library/limits.js'
 import { play } from '../support/library/player.js'
 import { brokenRules, describeCall } from '../support/library/rules.js'
 import { createDrivers, familyNames, listSuites, type FamilyName } from '../support/library/suites.js'
@@ -76,5 +78,58 @@ describe.for(directDrivers)("if the inbox's commit never reaches the database, w
         (error: unknown) => (error as { code?: string }).code,
       )
     expect(outcome).toBe(expectedOutcome)
+  })
+})
+
+const containingDrivers = database.engine === 'mysql' ? drivers.filter(containsDeadlocks) : []
+let lastId = -1
+
+describe.for(containingDrivers)('after MySQL rolls back a handler, with $name', (driver) => {
+  const insertRow = (tx: unknown, id: number) => driver.send(tx, `INSERT INTO marks VALUES (${id}, 'row')`)
+
+  test("a statement that was queued behind the deadlock doesn't autocommit", async () => {
+    const id = --lastId
+    const handled = driver.inbox.handle(`message/${id}`, (tx) =>
+      database.fail('deadlock', (sql) => Promise.allSettled([driver.send(tx, sql), insertRow(tx, id)])),
+    )
+
+    await expect(handled).rejects.toThrow('transaction')
+    expect(await database.storedBy(id)).toEqual([])
+  })
+
+  test("it doesn't autocommit if the handler had already failed", async () => {
+    const id = --lastId
+    const { promise: failure, reject: failHandler } = Promise.withResolvers<never>()
+    let deadlock: Promise<unknown> | undefined
+
+    const handled = driver.inbox.handle(`message/${id}`, (tx) => {
+      let calls = 0
+      deadlock = database.fail('deadlock', async (sql) => {
+        if (++calls === 1) {
+          await driver.send(tx, sql)
+          return
+        }
+        void Promise.allSettled([driver.send(tx, 'DO SLEEP(0.3)'), driver.send(tx, sql), insertRow(tx, id)])
+        await sleep(20)
+        failHandler(new Error('the mailer is down'))
+      })
+      return failure
+    })
+
+    await expect(handled).rejects.toThrow('the mailer is down')
+    await deadlock
+    expect(await database.storedBy(id)).toEqual([])
+  })
+
+  test("a later statement doesn't autocommit if the cause was Aurora's transaction timeout", async () => {
+    const id = --lastId
+    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+      // Only Aurora has this timeout, so imitate its rollback and its error.
+      await driver.send(tx, 'ROLLBACK')
+      await driver.send(tx, "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 63952").catch(() => insertRow(tx, id))
+    })
+
+    await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
+    expect(await database.storedBy(id)).toEqual([])
   })
 })

@@ -1,6 +1,6 @@
 import { createConnection, type Connection } from 'mysql2/promise'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { containDeadlocks } from '../../../src/client/drivers/connections/mysql2-status.js'
+import { containDeadlocks, queryIsInTransaction } from '../../../src/client/drivers/connections/mysql2-status.js'
 import { isRollbackQueued } from '../../../src/client/drivers/connections/queued-rollback.js'
 import { createOutbox } from '../../../src/client/drivers/mysql2.js'
 import { startMysqlServiceDatabase } from '../../support/database/mysql.js'
@@ -87,6 +87,16 @@ test("a statement that is queued behind a deadlock doesn't autocommit if the con
   const fulfilled = { status: 'fulfilled' }
   expect(outcomes).toMatchObject([{ reason: { code: 'ER_LOCK_DEADLOCK' } }, fulfilled, fulfilled, fulfilled])
   expect(await asRoot.query(`SELECT id FROM outbox.events WHERE ordering_key = 'queued'`)).toEqual([])
+})
+
+test("a deadlock starts no transaction once the handler's library has released the connection", async () => {
+  onTestFinished(containDeadlocks(tx, () => false))
+  await startLargerTransaction()
+
+  const [outcome] = await Promise.allSettled([tx.query(INSERT_SECOND), write(other, 'first')])
+
+  expect(outcome).toMatchObject({ reason: { code: 'ER_LOCK_DEADLOCK' } })
+  expect(await queryIsInTransaction(tx)).toBe(false)
 })
 
 test('outbox.write throws if a deadlock has rolled back the mysql2 transaction', async () => {

@@ -22,6 +22,12 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
   "Knex's manual commit() throws its error after a failed write": (calls) =>
     calls[0]?.driver.name === 'Knex' && calls[0].plan.isManual && hasFailedWrite(calls),
 
+  "on MySQL, a handler's statements don't autocommit after a deadlock with Kysely, Knex or Sequelize": ([first]) =>
+    first?.database.engine === 'mysql' &&
+    first.plan.role === 'consumer' &&
+    first.trouble.kind === 'deadlock' &&
+    ['Kysely', 'Knex', 'Sequelize'].includes(first.driver.name),
+
   "a later request can't commit a failed write's transaction if query_timeout dropped its rollback": (calls) =>
     calls.some(({ lockWait }) => lockWait?.timedOutSql.includes('ROLLBACK')) && hasFailedWrite(calls),
 }

@@ -195,7 +195,10 @@ const callsCommit = ({ role, steps }: Plan): boolean =>
 const libraryCommits = ({ driver, plan }: Pick<Game, 'driver' | 'plan'>): boolean =>
   driver.name === '/data-api' || plan.role === 'consumer'
 
-/** The library only sees errors from `/data-api` and from mysql2 connections that the inbox takes from a pool. */
+/** Returns whether the inbox sees the MySQL errors of a handler's statements on a direct connection. */
+export const containsDeadlocks = ({ name }: Driver): boolean =>
+  ['mysql2', 'Drizzle', 'Kysely', 'Knex', 'Sequelize', 'TypeORM'].includes(name)
+
 export function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [first] }: Call): boolean {
   if (database.engine !== 'mysql' || trouble.kind !== 'deadlock' || first?.keptAtDeadlock === undefined) {
     return false
@@ -203,7 +206,7 @@ export function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [
   if (driver.name === '/data-api') {
     return trouble.by === 'second client'
   }
-  return plan.role === 'service' || !['mysql2', 'Drizzle', 'TypeORM'].includes(driver.name)
+  return plan.role === 'service' || !containsDeadlocks(driver)
 }
 
 /** TypeORM rolls back the enclosing transaction if a nested one doesn't start, so the caller must rethrow. */

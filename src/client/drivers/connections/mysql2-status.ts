@@ -1,5 +1,5 @@
 import type { Connection, ResultSetHeader } from 'mysql2/promise'
-import { ignoreOwnRollback } from './queued-rollback.js'
+import { ignoreOwnRollback, isRollbackQueued } from './queued-rollback.js'
 
 /** The server reports these status flags in every OK packet. */
 export const IN_TRANSACTION = 1
@@ -39,6 +39,10 @@ interface ErrorCount {
   /** Called on a deadlock, before the statement's caller receives the error. */
   onDeadlock?: (() => void) | undefined
 }
+
+/** Returns whether MySQL rolls back the transaction on this error, so that later statements would autocommit. */
+export const rollsBackTransaction = (errorNumber: unknown): boolean =>
+  errorNumber === DEADLOCK || errorNumber === TRANSACTION_TIMEOUT
 
 const errorCounts = new WeakMap<InnerConnection, ErrorCount>()
 
@@ -87,17 +91,30 @@ export async function queryIsInTransaction(tx: Connection): Promise<boolean> {
  * Prevents a handler's statements from autocommitting after a deadlock rolls back its transaction. Until you call the
  * returned function, they run in a new transaction, which the inbox rolls back because the event's record is missing.
  * Has no effect unless `connection` is a mysql2 connection.
+ *
+ * Pass `isOwned` if the library can end the transaction and release the connection before you call that function.
+ * Otherwise, we could start a transaction that the connection's next user never ends.
  */
-export function containDeadlocks(connection: object): () => void {
+export function containDeadlocks(connection: object, isOwned: () => boolean = () => true): () => void {
   const inner = findInnerConnection(connection) ?? findInnerConnection({ connection })
   if (inner === undefined) {
     return () => undefined
   }
 
   const errors = errorCounts.get(inner) ?? countErrors(inner)
-  errors.onDeadlock = () => rollBackFirst(inner)
+  const onDeadlock = (): void => {
+    if (isOwned() || isRollbackQueued(inner)) {
+      rollBackFirst(inner)
+    }
+  }
 
-  return () => (errors.onDeadlock = undefined)
+  errors.onDeadlock = onDeadlock
+  return () => {
+    // Another handler might have the connection by now.
+    if (errors.onDeadlock === onDeadlock) {
+      errors.onDeadlock = undefined
+    }
+  }
 }
 
 /**
@@ -156,4 +173,4 @@ function countErrors(inner: InnerConnection): ErrorCount {
 const isDeadlock = (packet: Packet | undefined): boolean =>
   packet?.isError?.() === true &&
   packet.offset !== undefined &&
-  [DEADLOCK, TRANSACTION_TIMEOUT].includes(packet.buffer?.readUInt16LE(packet.offset + 1) ?? 0)
+  rollsBackTransaction(packet.buffer?.readUInt16LE(packet.offset + 1))
