@@ -84,6 +84,13 @@ describe.for(directDrivers)("if the inbox's commit never reaches the database, w
 const containingDrivers = database.engine === 'mysql' ? drivers.filter(containsDeadlocks) : []
 let lastId = -1
 
+if (containingDrivers.length > 0) {
+  // Only Aurora has a transaction timeout, so imitate its rollback and its error.
+  await database.rival.query(
+    "CREATE PROCEDURE imitate_aurora_timeout() BEGIN ROLLBACK; SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 63952; END",
+  )
+}
+
 describe.for(containingDrivers)('after MySQL rolls back a handler, with $name', (driver) => {
   const insertRow = (tx: unknown, id: number) => driver.send(tx, `INSERT INTO marks VALUES (${id}, 'row')`)
 
@@ -124,12 +131,46 @@ describe.for(containingDrivers)('after MySQL rolls back a handler, with $name', 
   test("a later statement doesn't autocommit if the cause was Aurora's transaction timeout", async () => {
     const id = --lastId
     const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
-      // Only Aurora has this timeout, so imitate its rollback and its error.
-      await driver.send(tx, 'ROLLBACK')
-      await driver.send(tx, "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 63952").catch(() => insertRow(tx, id))
+      await driver.send(tx, 'CALL imitate_aurora_timeout()').catch(() => insertRow(tx, id))
     })
 
     await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
     expect(await database.storedBy(id)).toEqual([])
+  })
+
+  // Sequelize refuses all statements after a deadlock.
+  test.skipIf(driver.name === 'Sequelize')('the handler can still release a named lock', async () => {
+    const id = --lastId
+    const send = (tx: unknown) => (sql: string) => driver.send(tx, sql)
+    const isReleased = vi.fn()
+    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+      await driver.send(tx, `DO GET_LOCK('${id}', 0)`)
+      await database
+        .fail('deadlock', send(tx))
+        .finally(() => driver.send(tx, `DO RELEASE_LOCK('${id}')`).then(isReleased))
+    })
+
+    await expect(handled).rejects.toThrow(/./)
+    expect(isReleased).toHaveBeenCalledOnce()
+  })
+
+  test('a handler that has committed implicitly stores every later step or fails', async () => {
+    const id = --lastId
+    const warnings = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => warnings.mockRestore())
+
+    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+      await driver.send(tx, 'DROP TABLE IF EXISTS scratch')
+      for (let step = 0; step < 2; step++) {
+        await driver.send(tx, 'CALL imitate_aurora_timeout()').catch(() => insertRow(tx, id))
+      }
+    })
+
+    if (driver.name === 'Kysely') {
+      await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
+    } else {
+      await handled
+      expect((await database.storedBy(id)).filter((mark) => mark === 'row')).toHaveLength(2)
+    }
   })
 })

@@ -103,7 +103,8 @@ export function containDeadlocks(connection: object, isOwned: () => boolean = ()
 
   const errors = errorCounts.get(inner) ?? countErrors(inner)
   const onDeadlock = (): void => {
-    if (isOwned() || isRollbackQueued(inner)) {
+    // After an implicit commit, a new transaction would expose the next statements to another deadlock.
+    if (!wasAutocommitting({ connection: inner }) && (isOwned() || isRollbackQueued(inner))) {
       rollBackFirst(inner)
     }
   }
