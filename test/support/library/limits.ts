@@ -129,6 +129,13 @@ export const limits: readonly Limit[] = [
     waives: ['all or nothing', 'a commit stores everything', 'an error stores nothing'],
   },
   {
+    description:
+      'Those steps include the record of an inbox.once, so another call in that transaction skips its event.',
+    appliesTo: (first) =>
+      hasDroppedEndInService(first) && first.lockWait?.timedOutSql.some((sql) => /rollback to/i.test(sql)) === true,
+    waives: ['inbox.once skips an event if and only if it has a record'],
+  },
+  {
     description: 'If that abandoned transaction has a failed write, the later commit fails instead.',
     appliesTo: (first, attempts) =>
       hasDroppedEndInService(first) && attempts.some(({ writes }) => writes.failedMarks.size > 0),
