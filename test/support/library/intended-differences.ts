@@ -28,6 +28,12 @@ const intendedDifferences: Readonly<Record<string, (calls: readonly Call[]) => b
     first.trouble.kind === 'deadlock' &&
     ['Kysely', 'Knex', 'Sequelize'].includes(first.driver.name),
 
+  "a TypeORM handler that catches a deadlock isn't told to await its calls": ([first]) =>
+    first?.driver.name === 'TypeORM' &&
+    first.trouble.kind === 'deadlock' &&
+    first.plan.role === 'consumer' &&
+    String(first.error).includes('await the call before you roll back'),
+
   "a later request can't commit a failed write's transaction if query_timeout dropped its rollback": (calls) =>
     calls.some(({ lockWait }) => lockWait?.timedOutSql.includes('ROLLBACK')) && hasFailedWrite(calls),
 }
