@@ -70,7 +70,7 @@ export async function isInTransaction(tx: Connection): Promise<boolean> {
 }
 
 /** Returns whether the previous response reported an open transaction, or false if mysql2 doesn't expose the status. */
-export const wasInTransaction = (tx: Connection): boolean =>
+export const wasInTransaction = (tx: object): boolean =>
   ((findInnerConnection(tx)?.serverStatus ?? 0) & IN_TRANSACTION) !== 0
 
 /** Returns whether the previous response reported autocommit mode. Returns false for other libraries' connections. */
