@@ -1,3 +1,5 @@
+import { Readable } from 'node:stream'
+import { CompiledQuery, type Kysely } from 'kysely'
 import mysql from 'mysql2/promise'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createDataApiDatabase, createInbox, type DataApiTransaction } from '../../src/client/drivers/data-api.js'
@@ -183,6 +185,18 @@ test.runIf(isMysql).for(selectDrivers('/data-api', 'Kysely'))(
     await expect(handled).rejects.toThrow(/transaction (was rolled back|ended while)/)
   },
 )
+
+test.runIf(isMysql)('no statement commits after a deadlock in a Kysely stream', async () => {
+  const id = ++lastId
+  const [kysely] = selectDrivers('Kysely') as [Driver<Kysely<object>>]
+  const handled = kysely.inbox.handle(`message/${id}`, (tx) => {
+    const stream = (sql: string) => Readable.from(tx.getExecutor().stream(CompiledQuery.raw(sql), 1)).toArray()
+    return database.fail('deadlock', stream).catch(() => kysely.send(tx, insertRow(id)))
+  })
+
+  await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
+  expect(await database.storedBy(id)).toEqual([])
+})
 
 test.runIf(isMysql)('no statement commits after a deadlock in a mysql2 version without serverStatus', async () => {
   const id = ++lastId

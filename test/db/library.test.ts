@@ -139,20 +139,26 @@ describe.for(containingDrivers)('after MySQL rolls back a handler, with $name', 
   })
 
   // Sequelize refuses all statements after a deadlock.
-  test.skipIf(driver.name === 'Sequelize')('the handler can still release a named lock', async () => {
-    const id = --lastId
-    const send = (tx: unknown) => (sql: string) => driver.send(tx, sql)
-    const isReleased = vi.fn()
-    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
-      await driver.send(tx, `DO GET_LOCK('${id}', 0)`)
-      await database
-        .fail('deadlock', send(tx))
-        .finally(() => driver.send(tx, `DO RELEASE_LOCK('${id}')`).then(isReleased))
-    })
+  test.skipIf(driver.name === 'Sequelize').for([0, 1])(
+    'the handler can release a named lock after %i retries',
+    async (retries) => {
+      const id = --lastId
+      const send = (tx: unknown) => (sql: string) => driver.send(tx, sql)
+      const isReleased = vi.fn()
+      const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+        await driver.send(tx, `DO GET_LOCK('${id}', 0)`)
+        if (retries > 0) {
+          await Promise.allSettled([driver.send(tx, 'CALL imitate_aurora_timeout()')])
+        }
+        await database
+          .fail('deadlock', send(tx))
+          .finally(() => driver.send(tx, `DO RELEASE_LOCK('${id}')`).then(isReleased))
+      })
 
-    await expect(handled).rejects.toThrow(/./)
-    expect(isReleased).toHaveBeenCalledOnce()
-  })
+      await expect(handled).rejects.toThrow(/./)
+      expect(isReleased).toHaveBeenCalledOnce()
+    },
+  )
 
   test('a handler that has committed implicitly stores every later step or fails', async () => {
     const id = --lastId
