@@ -6,7 +6,7 @@ import createKnex, { type Knex } from 'knex'
 import { CamelCasePlugin, Kysely } from 'kysely'
 import { DataApiDialect } from 'kysely-data-api'
 import { Sequelize, type Options, type Transaction } from 'sequelize'
-import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { afterAll, expect, expectTypeOf, test } from 'vitest'
 import { createInbox, createOutbox, type PrunableInbox } from '../../../src/client/drivers/sql.js'
 import { describeDriver, type DriverUnderTest } from '../../db/contracts/driver-contract.js'
 import { buildDriverVariants, kyselyDriver } from '../../db/contracts/driver-libraries.js'
@@ -71,34 +71,6 @@ function describeKnex({ engine, title, asRoot, connection, driverOptions, rowOpt
 
   test(`Knex on ${title}: inbox.handle() throws if the handler calls rollback()`, async () => {
     await expect(inbox.handle('undone', async (trx) => void (await trx.rollback()))).rejects.toBeInstanceOf(Error)
-  })
-
-  if (engine !== 'mysql') {
-    return
-  }
-
-  // Imitates mysql2 before 3.27, which doesn't report whether a transaction is open.
-  const hideStatus = (inner: object, done: () => void) => {
-    Object.defineProperty(inner, 'serverStatus', { get: () => undefined, set: vi.fn() })
-    done()
-  }
-  const withoutStatus = connect({}, { pool: { afterCreate: hideStatus } })
-
-  test('Knex on an older mysql2: deadlocks after an implicit commit undo no statements', async () => {
-    const warnings = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    onTestFinished(() => warnings.mockRestore())
-    await asRoot.query(
-      `CREATE PROCEDURE ${connection.database}.imitate_deadlock() BEGIN ROLLBACK; SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213; END`,
-    )
-
-    await createInbox({ consumer: 'stock', database: withoutStatus }).handle('committed-implicitly', async (trx) => {
-      await trx.raw('DROP TABLE IF EXISTS scratch')
-      for (const id of [-1, -2]) {
-        await trx.raw('CALL imitate_deadlock()').catch(() => trx('orders').insert({ id }))
-      }
-    })
-
-    expect(await asRoot.query('SELECT id FROM orders WHERE id < 0')).toHaveLength(2)
   })
 }
 

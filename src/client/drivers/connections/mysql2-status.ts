@@ -36,6 +36,8 @@ interface ErrorCount {
   sent: number
   /** The value of `sent` when the server was last asked for its status. */
   checked?: number
+  /** Whether the last command that finished had an error. */
+  isLatest?: boolean
   /** Called on a deadlock, before the statement's caller receives the error. */
   onDeadlock?: (() => void) | undefined
 }
@@ -72,6 +74,12 @@ export async function isInTransaction(tx: Connection): Promise<boolean> {
 /** Returns whether the previous response reported an open transaction, or false if mysql2 doesn't expose the status. */
 export const wasInTransaction = (tx: object): boolean =>
   ((findInnerConnection(tx)?.serverStatus ?? 0) & IN_TRANSACTION) !== 0
+
+/** Works like `wasInTransaction`, but returns false after an error, which has no status. Failed DDL still commits. */
+export function wasSurelyInTransaction(tx: object): boolean {
+  const inner = findInnerConnection(tx)
+  return inner !== undefined && errorCounts.get(inner)?.isLatest !== true && wasInTransaction(tx)
+}
 
 /** Returns whether the previous response reported autocommit mode. Returns false for other libraries' connections. */
 export function wasAutocommitting(connection: unknown): boolean {
@@ -155,13 +163,19 @@ function countErrors(inner: InnerConnection): ErrorCount {
   const handlePacket = inner.handlePacket.bind(inner)
 
   inner.handlePacket = (packet) => {
-    if (packet !== undefined && packet.isError?.() !== false) {
+    const isError = packet !== undefined && packet.isError?.() !== false
+    if (isError) {
       errors.sent++
     }
     if (isDeadlock(packet)) {
       errors.onDeadlock?.()
     }
+
+    const command = inner._command
     handlePacket(packet)
+    if (packet !== undefined && inner._command !== command) {
+      errors.isLatest = isError
+    }
   }
 
   errorCounts.set(inner, errors)
