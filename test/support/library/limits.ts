@@ -154,9 +154,14 @@ export const limits: readonly Limit[] = [
   {
     description:
       'If a nested transaction ignores a database error on PostgreSQL, Prisma 7 miscounts its savepoints. The end of ' +
-      'an enclosing nested transaction then commits the steps so far, and all later calls fail.',
+      'an enclosing nested transaction then commits the steps so far, and all later calls fail. So do redeliveries.',
     appliesTo: ({ driver }, attempts) => driver.entry === 'prisma' && attempts.some(hasFailedToReleaseSavepoint),
-    waives: ['all or nothing', 'an error stores nothing', 'a delivery takes effect or fails'],
+    waives: [
+      'all or nothing',
+      'an error stores nothing',
+      'a delivery takes effect or fails',
+      'no failure without a cause',
+    ],
   },
 ]
 
