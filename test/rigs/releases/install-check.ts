@@ -175,7 +175,8 @@ const steps: readonly Step[] = [
         const db = drizzle(stack.description.databaseUrl)
         await db.transaction((tx) => createOutbox().write(tx, [{ eventType: 'OrderPlaced', payload: {} }]))
         console.log((await db.$client.query('SELECT event_type FROM outbox.events')).rows[0].event_type)
-        await db.$client.end()
+        // end() resolves before the connection has closed, so the pool can still report the server's shutdown.
+        await db.$client.on('error', () => {}).end()
         await stack.stop()`
       await writeFile(path.join(projects.tarball, 'drizzle.mjs'), service)
       const printed = await run(projects.tarball, [process.execPath, '--no-warnings', 'drizzle.mjs'])
