@@ -368,10 +368,6 @@ export class Attempt {
   #failThrottledCall(error: unknown): void {
     const mark = this.kept.find((keptMark) => keptMark.endsWith(THROTTLED_MARK))
     if (mark === undefined) {
-      // A write that fails after its savepoint's rollback can still fail the commit.
-      if (this.writes.failedMarks.has(`event ${THROTTLED_MARK}`)) {
-        this.errors.push(error)
-      }
       return
     }
 

@@ -9,6 +9,7 @@ import type { Driver } from './drivers.js'
 import type { Plan, Step } from './plans.js'
 import type { Call } from './player.js'
 import type { RuleName } from './rules.js'
+import { THROTTLED_MARK } from './throttling.js'
 
 /** Allows for a plan's leading comment. */
 const ENDING_STATEMENT = /^(\/\*.*?\*\/|--.*\n)?(rollback|commit|release)/i
@@ -61,6 +62,16 @@ export const limits: readonly Limit[] = [
       "client's transaction on MySQL, where only a rollback can stop its commit. The transaction fails.",
     appliesTo: (first, attempts) =>
       !canUndoFailedWrite(first) && attempts.some(({ writes }) => writes.failedMarks.size > 0),
+    waives: ['no failure without a cause'],
+  },
+  {
+    description:
+      'If a caller rolls back to a savepoint without awaiting a throttled write, the write fails after the rollback. ' +
+      'The client then refuses the commit and any new savepoint.',
+    appliesTo: ({ trouble }, attempts) =>
+      trouble.kind === 'throttling' &&
+      trouble.callerContinues !== 'after the call' &&
+      attempts.some(hasRolledBackThrottledWrite),
     waives: ['no failure without a cause'],
   },
   {
@@ -164,6 +175,11 @@ export const limits: readonly Limit[] = [
     ],
   },
 ]
+
+function hasRolledBackThrottledWrite({ writes, kept }: Attempt): boolean {
+  const mark = `event ${THROTTLED_MARK}`
+  return writes.failedMarks.has(mark) && !kept.includes(mark)
+}
 
 /** Prisma wraps the errors of a service's statements, but not those of its own `RELEASE SAVEPOINT`. */
 const hasFailedToReleaseSavepoint = ({ errors }: Attempt): boolean =>
