@@ -523,38 +523,94 @@ describe.each([...Object.entries(libraries), ['TypeORM', typeOrm] as const])(
 )
 
 // Kysely doesn't expose its queue.
-describe.each(Object.entries(libraries).filter(([name]) => name !== 'Kysely'))(
-  "a call with %s whose savepoint's rollback is already queued",
-  (_, library) => {
-    /** Starts `call` right after queuing the rollback, and commits regardless of the result. */
-    async function callBehindRollback(call: (tx: never) => Promise<unknown>): Promise<void> {
-      await library.transaction(async (tx) => {
-        await library.send(tx, insertMark('change'))
-        await library.send(tx, 'SAVEPOINT step')
+describe.each([...Object.entries(libraries).filter(([name]) => name !== 'Kysely'), ['TypeORM', typeOrm] as const])(
+  'a call with %s that a rollback to a savepoint overtakes',
+  (name, library) => {
+    const OVERTAKEN = 'rolled back while this call was running'
+    const isDrizzle = name === 'Drizzle'
+    const isConnection = !isDrizzle && name !== 'TypeORM'
+    type Call = (tx: never) => Promise<unknown>
 
-        const rollback = library.send(tx, 'ROLLBACK TO SAVEPOINT step')
-        // Drizzle sends its statement a tick later.
-        await Promise.resolve()
-        await expect(call(tx)).rejects.toThrow('rolled back while this call was running')
-        await rollback
-      })
+    const nest = (tx: never, work: Call): Promise<unknown> => (tx as onDrizzle.DrizzleDatabase<never>).transaction(work)
+    // Drizzle sends its statement a tick later, which is still ahead of the call's.
+    const rollBack = (tx: never) => library.send(tx, 'ROLLBACK TO SAVEPOINT step')
+    const expectOvertaken = (call: Promise<unknown>) => expect(call).rejects.toThrow(OVERTAKEN)
+
+    async function callBehindRollback(tx: never, call: Call): Promise<void> {
+      await library.send(tx, 'SAVEPOINT step')
+      await Promise.all([rollBack(tx), expectOvertaken(call(tx))])
     }
 
-    test.for(['first', 'later'])("stores no event if it's the writer's %s call", async (position) => {
-      const outbox = library.createOutbox()
-      if (position === 'later') {
-        await library.transaction((tx) => outbox.write(tx, []))
-      }
+    const ORDERS: readonly {
+      order: string
+      isSupported?: boolean
+      commits: boolean
+      play(tx: never, call: Call): Promise<unknown>
+    }[] = [
+      { order: 'starts after the rollback', commits: false, play: callBehindRollback },
+      {
+        order: 'starts before the savepoint',
+        commits: false,
+        isSupported: !isDrizzle,
+        play: (tx, call) => Promise.all([expectOvertaken(call(tx)), library.send(tx, 'SAVEPOINT step'), rollBack(tx)]),
+      },
+      {
+        order: 'starts between the savepoint and the rollback',
+        commits: isConnection,
+        async play(tx, call) {
+          await library.send(tx, 'SAVEPOINT step')
+          await Promise.all([expectOvertaken(call(tx)), rollBack(tx)])
+        },
+      },
+      {
+        order: 'uses the nested transaction that is rolled back',
+        commits: true,
+        isSupported: isDrizzle,
+        async play(tx, call) {
+          let overtaken: Promise<unknown> | undefined
+          await nest(tx, (nested) => {
+            overtaken = library.send(nested, insertMark('step')).then(() => expectOvertaken(call(nested)))
+            return Promise.reject(new Error('declined'))
+          }).catch(ignore)
+          await overtaken
+        },
+      },
+      {
+        order: 'uses a nested transaction that continues',
+        commits: false,
+        isSupported: isDrizzle,
+        play: (tx, call) => nest(tx, (nested) => callBehindRollback(nested, call)),
+      },
+    ]
 
-      await callBehindRollback((tx) => outbox.write(tx, [buildEvent()]))
+    describe.each(ORDERS.filter(({ isSupported = true }) => isSupported))('if it $order', ({ commits, play }) => {
+      const outcome = commits ? 'spares the commit' : 'makes the commit throw, but not the next one'
 
-      expect(await listStored()).toEqual(['change'])
+      test.for(['first', 'later'])(`the %s write stores no event and ${outcome}`, async (position) => {
+        const outbox = library.createOutbox()
+        if (position === 'later') {
+          await library.transaction((tx) => outbox.write(tx, []))
+        }
+
+        const committed = library.transaction(async (tx) => {
+          await library.send(tx, insertMark('change'))
+          await play(tx, (inner) => outbox.write(inner, [buildEvent()]))
+        })
+        const result = await committed.then(() => 'committed', printError)
+        await library.transaction((tx) => library.send(tx, insertMark('next')))
+
+        expect(result).toContain(commits ? 'committed' : FAILED_WRITE)
+        expect(await listStored()).toEqual(commits ? ['change', 'next'] : ['next'])
+      })
     })
 
     test('stores no inbox record', async () => {
       const inbox = library.createInbox()
 
-      await callBehindRollback((tx) => inbox.once(tx, `step/${planId}`, () => Promise.resolve()))
+      await library.transaction(async (tx) => {
+        await library.send(tx, insertMark('change'))
+        await callBehindRollback(tx, () => inbox.once(tx, `step/${planId}`, () => Promise.resolve()))
+      })
 
       expect(await listStored()).toEqual(['change'])
     })

@@ -3,9 +3,6 @@ import { ConfigurationError } from '../../core/model/errors.js'
 export const TRANSACTION_ADVICE =
   "pass your library's transaction object while it is still open, not a pool, repository or global manager"
 
-export const ROLLED_BACK_ADVICE =
-  'it or its savepoint was rolled back while this call was running, so await the call before you roll back'
-
 /**
  * Creates the error for a missing transaction, without which an event or inbox record could commit separately from your
  * data.

@@ -1,7 +1,7 @@
 import { createConnection, type Connection } from 'mysql2/promise'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { containDeadlocks, queryIsInTransaction } from '../../../src/client/drivers/connections/mysql2-status.js'
-import { isRollbackQueued } from '../../../src/client/drivers/connections/queued-rollback.js'
+import { findQueuedRollback } from '../../../src/client/drivers/connections/queued-rollback.js'
 import { createOutbox } from '../../../src/client/drivers/mysql2.js'
 import { startMysqlServiceDatabase } from '../../support/database/mysql.js'
 
@@ -63,7 +63,7 @@ test("the inbox's rollback after a deadlock isn't mistaken for the caller's", as
   await startLargerTransaction()
 
   const [afterDeadlock] = await Promise.all([
-    tx.query(INSERT_SECOND).catch((error: unknown) => ({ error, isRollingBack: isRollbackQueued(tx) })),
+    tx.query(INSERT_SECOND).catch((error: unknown) => ({ error, isRollingBack: findQueuedRollback(tx) !== undefined })),
     write(other, 'first'),
   ])
 

@@ -195,6 +195,22 @@ const checks = {
     )
     return {}
   },
+  // The caller doesn't await a rollback to a savepoint, and catches any error from the write that follows it.
+  async 'write-behind-savepoint-rollback'(t) {
+    // Prisma can't send SAVEPOINT to MySQL.
+    if (adapter === 'prisma' && isMysql) {
+      return undefined
+    }
+
+    const error = await captureError(() =>
+      t.begin(async (tx) => {
+        await t.add(tx)
+        await t.run(tx, 'SAVEPOINT step')
+        await Promise.all([t.run(tx, 'ROLLBACK TO SAVEPOINT step'), captureError(() => t.write(tx))])
+      }),
+    )
+    return error === undefined ? { effects: 1, events: 1 } : {}
+  },
   async 'write-error-in-nested'(t) {
     if (t.nest === undefined) {
       return undefined

@@ -210,6 +210,9 @@ const checks = {
     }
 
     expectMembers("MikroORM's transaction", transaction, { isRolledBack: is(false) })
+    await tx.transactional(async (nested) =>
+      expectMembers("MikroORM's nested transaction", nested.getTransactionContext(), { savepointName: is('trx1') }),
+    )
     if (!isMysql && isAtLeast(version, '7.1.9')) {
       expectMembers("MikroORM's connection", tx.getConnection(), { handlePoolErrors: 'function' })
     }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isRollbackQueued } from '../../../src/client/drivers/connections/queued-rollback.js'
+import { findQueuedRollback } from '../../../src/client/drivers/connections/queued-rollback.js'
 
 test.each([
   ['ROLLBACK', true],
@@ -9,12 +9,21 @@ test.each([
   ["SELECT 'rollback'", false],
 ])('for %j between other statements, every later check returns %s', (text, expected) => {
   const client = { _queryQueue: [{ text: 'SELECT 1' }] }
-  expect(isRollbackQueued(client)).toBe(false)
+  expect(findQueuedRollback(client)).toBeUndefined()
 
   client._queryQueue.push({ text }, { text: 'SELECT 2' })
 
-  expect(isRollbackQueued(client)).toBe(expected)
-  expect(isRollbackQueued(client)).toBe(expected)
+  expect(findQueuedRollback(client)?.keyword === 'rollback').toBe(expected)
+  expect(findQueuedRollback(client)?.keyword === 'rollback').toBe(expected)
+})
+
+test('returns the last of several rollbacks', () => {
+  const client = { _activeQuery: { text: 'ROLLBACK TO a' }, _queryQueue: [{ text: 'ROLLBACK TO b' }] }
+  expect(findQueuedRollback(client)?.savepoint).toBe('b')
+
+  client._queryQueue.push({ text: 'ROLLBACK' })
+
+  expect(findQueuedRollback(client)).toMatchObject({ keyword: 'rollback', savepoint: undefined })
 })
 
 test('reads each statement once if many concurrent writes fill the queue', () => {
@@ -22,7 +31,7 @@ test('reads each statement once if many concurrent writes fill the queue', () =>
   let reads = 0
 
   for (let write = 0; write < 100; write++) {
-    isRollbackQueued(client)
+    findQueuedRollback(client)
     client._queryQueue.push({
       get text() {
         reads++

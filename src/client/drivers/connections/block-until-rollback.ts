@@ -27,7 +27,8 @@ interface KyselyProvider {
 
 /** A running call that the guard notifies of the statements that would undo it. */
 export interface Watcher extends EndWatcher {
-  hasRolledBackToSavepoint?: boolean
+  /** The savepoint that the latest rollback went back to. */
+  rolledBackSavepoint?: string
 }
 
 /** The state of an intercepted connection. Concurrent writes share it so that each method is wrapped only once. */
@@ -194,7 +195,7 @@ function noteStatement(guard: Guard, statement: ControlStatement): EngineName | 
       progress.hasLeftTransaction = true
       progress.isInLaterTransaction = startsTransaction
     } else {
-      progress.hasRolledBackToSavepoint = true
+      progress.rolledBackSavepoint = savepoint
     }
   }
   if (failure === undefined || failure.laterSavepoints.has(savepoint)) {

@@ -1,5 +1,5 @@
 import type { Connection, ResultSetHeader } from 'mysql2/promise'
-import { ignoreOwnRollback, isRollbackQueued } from './queued-rollback.js'
+import { findQueuedRollback, ignoreOwnRollback } from './queued-rollback.js'
 
 /** The server reports these status flags in every OK packet. */
 export const IN_TRANSACTION = 1
@@ -112,7 +112,7 @@ export function containDeadlocks(connection: object, isOwned: () => boolean = ()
   const errors = errorCounts.get(inner) ?? countErrors(inner)
   const onDeadlock = (): void => {
     // After an implicit commit, a new transaction would expose the next statements to another deadlock.
-    if (!wasAutocommitting({ connection: inner }) && (isOwned() || isRollbackQueued(inner))) {
+    if (!wasAutocommitting({ connection: inner }) && (isOwned() || findQueuedRollback(inner) !== undefined)) {
       rollBackFirst(inner)
     }
   }

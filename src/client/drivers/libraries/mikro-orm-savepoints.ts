@@ -1,8 +1,9 @@
 // Observes the savepoints of MikroORM 7, which hides its pg or mysql2 connection behind Kysely.
-import { noTransaction, ROLLED_BACK_ADVICE } from '../../../store/shared/no-transaction.js'
+import { toFields } from '../../../platform/value-types.js'
 import { watchKyselyConnection, type Watcher } from '../connections/block-until-rollback.js'
 import { findEndingKeyword } from '../connections/control-statement.js'
 import { isMikroOrmOnKysely, type KyselyProvider } from '../connections/cut-off.js'
+import { overtakenByRollback } from '../connections/overtaken-call.js'
 import { isQueryTimeout } from '../connections/query-timeout.js'
 
 /**
@@ -47,6 +48,10 @@ export async function withSavepointCheck<Tx, Value>(tx: Tx, work: (tx: Tx) => Pr
   return value
 }
 
+/** Returns the name of a nested transaction's savepoint. Returns undefined for other libraries. */
+export const findMikroOrmSavepoint = (tx: unknown): unknown =>
+  isMikroOrmOnKysely(tx) ? toFields(tx.getTransactionContext())['savepointName'] : undefined
+
 /**
  * Creates a function that runs a call's first statement, and throws if a rollback was queued behind it. A nested
  * transaction still accepts statements after its rollback, so the call's next one would be stored. Has no effect on
@@ -83,8 +88,8 @@ async function runAndCheckQueue<Value>(provider: KyselyProvider, run: () => Prom
     // This sends nothing, but it waits for the statements that are queued by now.
     await provider.provideConnection(() => Promise.resolve())
 
-    if (watcher.hasLeftTransaction || watcher.hasRolledBackToSavepoint === true) {
-      throw noTransaction(ROLLED_BACK_ADVICE)
+    if (watcher.hasLeftTransaction || watcher.rolledBackSavepoint !== undefined) {
+      throw overtakenByRollback(watcher.hasLeftTransaction ? undefined : watcher.rolledBackSavepoint)
     }
     return value
   } finally {
