@@ -545,7 +545,7 @@ describe.each([...Object.entries(libraries).filter(([name]) => name !== 'Kysely'
       order: string
       isSupported?: boolean
       commits: boolean
-      play(tx: never, call: Call): Promise<unknown>
+      play: (tx: never, call: Call) => Promise<unknown>
     }[] = [
       { order: 'starts after the rollback', commits: false, play: callBehindRollback },
       {

@@ -142,6 +142,20 @@ test.for([
   })
 })
 
+test("a handler that fails with statements queued doesn't fail a pending pool.end()", async () => {
+  const closing = createPool({ ...connection, allowPublicKeyRetrieval: true }).promise()
+  let ended: Promise<void> | undefined
+
+  const handled = onMysql2.createInbox({ consumer: 'stock', database: closing }).handle(crypto.randomUUID(), (tx) => {
+    const statements = ['SELECT missing', 'DO 1', 'DO 2', 'DO 3'].map((sql) => tx.query(sql))
+    ended = closing.end()
+    return Promise.all(statements)
+  })
+
+  await expect(handled).rejects.toMatchObject({ code: 'ER_BAD_FIELD_ERROR' })
+  await expect(ended).resolves.toBeUndefined()
+})
+
 const createKysely = (database: Pool) => new Kysely<object>({ dialect: new MysqlDialect({ pool: database }) })
 const { rowsAsArray, ...kyselyDrivers } = buildDriverVariants(changedPools, (database) =>
   kyselyDriver(createKysely(database)),

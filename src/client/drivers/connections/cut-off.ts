@@ -18,8 +18,24 @@ export function closeConnection(connection: unknown): void {
   if (closable.destroy === undefined) {
     closable.end(() => undefined)
   } else {
+    spareQueuedEnd(connection)
     closable.destroy()
   }
+}
+
+/** Keeps mysql2 from failing a `pool.end()` that waits behind the statements of a connection that we close. */
+function spareQueuedEnd(connection: unknown): void {
+  const { _commands: queue } = toFields(toFields(connection)['connection'] ?? connection)
+  const command = (queue as Mysql2Queue | undefined)?.peekAt(-1)
+
+  if (command?.constructor.name === 'Quit') {
+    const { onResult } = command
+    command.onResult = () => onResult?.()
+  }
+}
+
+interface Mysql2Queue {
+  peekAt(index: number): { onResult?: () => void } | undefined
 }
 
 export const createAbandonedError = (): Error =>
