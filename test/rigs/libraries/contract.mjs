@@ -186,13 +186,16 @@ const checks = {
 
     let writing
     const step = (inner) => Promise.all([Promise.reject(failure), (writing = t.write(inner))])
-    // If the write fails after the rollback, the commit can fail too.
-    await captureError(() =>
+    const error = await captureError(() =>
       t.begin(async (tx) => {
         await captureError(() => t.nest(tx, step))
         await captureError(() => writing)
       }),
     )
+    // With other libraries, the write can count as failing after the rollback, so the commit can fail too.
+    if (error !== undefined && (adapter === 'drizzle' || (adapter === 'mikro-orm' && Number.parseInt(version) >= 7))) {
+      throw error
+    }
     return {}
   },
   // The caller doesn't await a rollback to a savepoint, and catches any error from the write that follows it.
