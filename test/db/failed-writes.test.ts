@@ -532,12 +532,12 @@ describe.each([...Object.entries(libraries).filter(([name]) => name !== 'Kysely'
     type Call = (tx: never) => Promise<unknown>
 
     const nest = (tx: never, work: Call): Promise<unknown> => (tx as onDrizzle.DrizzleDatabase<never>).transaction(work)
-    // Drizzle sends its statement a tick later, which is still ahead of the call's.
-    const rollBack = (tx: never) => library.send(tx, 'ROLLBACK TO SAVEPOINT step')
+    // The name must not be mistaken for one of Drizzle's. Drizzle sends its statement a tick later, which is still ahead of the call's.
+    const rollBack = (tx: never) => library.send(tx, 'ROLLBACK TO SAVEPOINT sp0')
     const expectOvertaken = (call: Promise<unknown>) => expect(call).rejects.toThrow(OVERTAKEN)
 
     async function callBehindRollback(tx: never, call: Call): Promise<void> {
-      await library.send(tx, 'SAVEPOINT step')
+      await library.send(tx, 'SAVEPOINT sp0')
       await Promise.all([rollBack(tx), expectOvertaken(call(tx))])
     }
 
@@ -549,16 +549,32 @@ describe.each([...Object.entries(libraries).filter(([name]) => name !== 'Kysely'
     }[] = [
       { order: 'starts after the rollback', commits: false, play: callBehindRollback },
       {
+        order: "starts after the rollback and isn't awaited",
+        commits: false,
+        async play(tx, call) {
+          await library.send(tx, 'SAVEPOINT sp0')
+          const rollback = rollBack(tx)
+          call(tx).catch(ignore)
+          await rollback
+        },
+      },
+      {
+        order: 'starts while the savepoint is queued',
+        commits: false,
+        isSupported: !isDrizzle,
+        play: (tx, call) => Promise.all([library.send(tx, 'SAVEPOINT sp0'), expectOvertaken(call(tx)), rollBack(tx)]),
+      },
+      {
         order: 'starts before the savepoint',
         commits: false,
         isSupported: !isDrizzle,
-        play: (tx, call) => Promise.all([expectOvertaken(call(tx)), library.send(tx, 'SAVEPOINT step'), rollBack(tx)]),
+        play: (tx, call) => Promise.all([expectOvertaken(call(tx)), library.send(tx, 'SAVEPOINT sp0'), rollBack(tx)]),
       },
       {
         order: 'starts between the savepoint and the rollback',
         commits: isConnection,
         async play(tx, call) {
-          await library.send(tx, 'SAVEPOINT step')
+          await library.send(tx, 'SAVEPOINT sp0')
           await Promise.all([expectOvertaken(call(tx)), rollBack(tx)])
         },
       },

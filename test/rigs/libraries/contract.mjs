@@ -194,7 +194,7 @@ const checks = {
     )
     // With other libraries, the write can count as failing after the rollback, so the commit can fail too.
     if (error !== undefined && (adapter === 'drizzle' || (adapter === 'mikro-orm' && Number.parseInt(version) >= 7))) {
-      throw error
+      throw new Error('the outer transaction failed', { cause: error })
     }
     return {}
   },

@@ -17,11 +17,11 @@ test.each([
   expect(findQueuedRollback(client)?.keyword === 'rollback').toBe(expected)
 })
 
-test('returns the last of several rollbacks', () => {
+test('prefers a full rollback to the last rollback to a savepoint', () => {
   const client = { _activeQuery: { text: 'ROLLBACK TO a' }, _queryQueue: [{ text: 'ROLLBACK TO b' }] }
   expect(findQueuedRollback(client)?.savepoint).toBe('b')
 
-  client._queryQueue.push({ text: 'ROLLBACK' })
+  client._queryQueue.push({ text: 'ROLLBACK' }, { text: 'BEGIN' }, { text: 'ROLLBACK TO c' })
 
   expect(findQueuedRollback(client)).toMatchObject({ keyword: 'rollback', savepoint: undefined })
 })

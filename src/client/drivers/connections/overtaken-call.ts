@@ -35,7 +35,8 @@ export function checkNoRollbackQueued(client: unknown): void {
  * whether the call started after the savepoint and before the rollback.
  */
 export function watchCallOrder(client: unknown): () => boolean {
-  const isBeforeRollback = findQueuedRollback(client) === undefined
+  // Count before reading the queue. A savepoint that's still in it might belong to a concurrent branch.
   const earlierSavepoints = countSavepoints(client)
+  const isBeforeRollback = findQueuedRollback(client) === undefined
   return () => isBeforeRollback && countSavepoints(client) === earlierSavepoints
 }
